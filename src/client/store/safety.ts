@@ -85,6 +85,8 @@ export class SafetyWatch {
     const hasData = this.#host.driver().view !== undefined;
     const isInDoubt = (state === "safe" || state === "device-only") && this.#host.doubt().awaited.length > 0;
     let text = state === "deleted" && !hasData ? "Somebody has deleted this." : TEXTS[state];
+    // The page's memory then has the only copy, so "saved" would be untrue.
+    if (state === "device-only" && this.#device.loss !== undefined) text = "Not saved. Keep this page open.";
     if (isInDoubt) text += " Another device may have later changes.";
     if (state === "device-only" && this.#device.outbox.refused.size > 0) text += " Some changes were not accepted.";
     else if (state === "device-only" && this.#mailbox.state === "full") text += " The server has no room for it.";

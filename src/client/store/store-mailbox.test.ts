@@ -282,6 +282,24 @@ describe("the end of a cluster", () => {
     }
   });
 
+  test("a member that learns of its removal from the mailbox keeps its data, and deposits none of it", async () => {
+    const { visit, open, run, pass, cluster } = turns();
+    await visit(1, (cards) => cards.put("a", 1));
+    await visit(2, async () => {});
+    const bob = await open(2);
+    bob.store.faults.cutOff();
+    await run(bob.cards.put("late", 2));
+    await bob.close();
+    const ada = await open(1, { passMs: 6_000 });
+    await run(ada.store.goOnWithout([nodeId(2)]));
+    await pass(2_000);
+    await ada.close();
+    const removed = await open(2, { passMs: 60_000 });
+    expect([removed.store.status.state, cluster.discarded]).toEqual(["leaving", []]);
+    await removed.close();
+    expect((await open(3)).shown()).toEqual({ a: 1 });
+  });
+
   test("a deleted cluster is not deposited again, and the other devices keep their copies", async () => {
     const { visit, open, run, pass, mailbox } = turns();
     await visit(1, (cards) => cards.put("a", 1));

@@ -36,6 +36,7 @@ export interface ExchangeHost {
   readonly storage: Pick<Storage, "scan">;
   readonly driver: {
     readonly view: View | undefined;
+    readonly keepsCopies: boolean;
     sums(count: number): Digest[];
     keepCopies(records: KeyedRecord[], view?: View): Promise<boolean>;
   };
@@ -89,7 +90,8 @@ export class BoxExchange {
     let box = this.connection.box!;
     let outcome: PassOutcome = mayWrite ? "done" : "again";
     await this.#learn(box);
-    if (this.#host.driver.view === undefined) return "done";
+    // The view may have a keeping server, for example. The store then ends the exchange.
+    if (!this.#host.driver.keepsCopies) return "done";
     const unspread = mayWrite ? this.#host.unspread().map((key) => partitionOfKey(key, SLOTS)) : [];
     const due = [...new Set([...this.#differing(box), ...unspread])];
     while (due.length > 0) {
