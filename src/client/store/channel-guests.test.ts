@@ -63,7 +63,7 @@ test("a listener and a room report a lost right, and resume when it returns", as
   teacher.channel("news").send("heard");
   await cluster.pass(100);
   expect(listener.mock.calls).toEqual([["heard", teacher.status.node]]);
-  expect(here.others.current).toStrictEqual([{ node: teacher.status.node, state: {} }]);
+  expect(here.others.current).toStrictEqual([{ node: teacher.status.node, device: "device-0", state: {} }]);
   await teacher.revoke({ person: ada.status.person! });
   await cluster.pass(5_000);
   expect(here.others.error).toMatchObject(refusedAs("revoked"));
@@ -86,8 +86,8 @@ test("a guest cannot replace or remove another's presence, fill the room, or bre
   for (const bad of [null, 7, [], { id: 7 }, { id: "x".repeat(16_000), state: {} }, { id, state: { deep } }]) send(bad);
   await cluster.pass(10);
   expect(others.current).toEqual([
-    { node: bob.status.node, author: bob.status.person, state: { name: "Forged" } },
-    { node: ada.status.node, author: ada.status.person, state: { name: "Ada" } },
+    { node: bob.status.node, device: bob.status.person, author: bob.status.person, state: { name: "Forged" } },
+    { node: ada.status.node, device: ada.status.person, author: ada.status.person, state: { name: "Ada" } },
   ]);
   await cluster.pass(12_000);
   expect(others.current).toMatchObject([{ state: { name: "Ada" } }]);

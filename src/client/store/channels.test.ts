@@ -105,7 +105,7 @@ describe("presence", () => {
     await pass(1_000);
     const bob = presence(tablet, { name: "Bob", x: 0 });
     await pass(0);
-    expect(bob.others.current).toEqual([{ node: nodeId(3), state: { name: "Ada", x: 0 } }]);
+    expect(bob.others.current).toEqual([{ node: nodeId(3), device: "zone-3", state: { name: "Ada", x: 0 } }]);
     const seen: unknown[] = [];
     bob.others.subscribe(([first]) => seen.push(first?.state.x));
     for (let x = 1; x <= 500; x++) ada.set({ x });

@@ -74,6 +74,10 @@ export class StoreChannels {
       after: (ms, callback) => host.parts().clock.after(ms, callback),
       silence: () => host.driver().silence,
       randomHex: (bytes) => toHex(host.parts().random(bytes)),
+      zone() {
+        const { zone, browserZone } = host.parts();
+        return zone === "light" ? browserZone?.(host.statusChanged) : zone;
+      },
       guest: () => host.guest(),
       drafts: () => buckets().drafts,
       files: () => buckets().files,

@@ -25,6 +25,8 @@ export interface ExtensionHost {
   /** Stands still while a slow link makes progress. Default timeouts are measured by it. */
   silence(): Timing;
   randomHex(bytes: number): string;
+  /** The zone that the tabs of this browser share. Undefined for a light client that knows of no member tab. */
+  zone(): string | undefined;
   /** Undefined unless the store is a guest. */
   guest(): GuestHost | undefined;
   /** Keeps writes on the device that are sent only if the page closes before it ends them. */

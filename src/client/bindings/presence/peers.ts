@@ -13,6 +13,8 @@ import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 export interface Present<State> {
   /** The page's node id, as in its `store.status.node`. Use it to address channel messages to that page. */
   readonly node: string;
+  /** An id that all tabs of one browser share. For a guest it is the person, and otherwise the page's own claim. */
+  readonly device: string;
   /** The person, if the page is a guest. Members verify it, whereas `state` is whatever the page chose to send. */
   readonly author?: Person;
   /** The state that the page shares. */
@@ -31,6 +33,7 @@ interface Peer<State> {
   readonly id: string;
   readonly present: Present<State>;
   readonly heardAt: Millis;
+  readonly changedAt: Millis;
   /** Defined while the peer is probed: when it is gone unless it replies. */
   goneAt?: Millis;
   isExtended?: boolean;
@@ -45,6 +48,17 @@ export class Peers<State> {
     return [...new Map([...this.#known.values()].map(({ present }) => [present.node, present])).values()];
   }
 
+  /** One presence for each device except `own`, in order of arrival. The tab that has changed last is the active one. */
+  people(own: string): Present<State>[] {
+    const [shown, latest] = [new Set(this.all), new Map<string, Peer<State>>()];
+    for (const peer of this.#known.values()) {
+      const { device } = peer.present;
+      const isLatest = peer.changedAt >= (latest.get(device)?.changedAt ?? -Infinity);
+      if (device !== own && shown.has(peer.present) && isLatest) latest.set(device, peer);
+    }
+    return [...latest.values()].map(({ present }) => present);
+  }
+
   /** The ids of the peers that should reply. */
   get probed(): string[] {
     return [...this.#known.values()].flatMap(({ id, goneAt }) => (goneAt === undefined ? [] : [id]));
@@ -52,10 +66,11 @@ export class Peers<State> {
 
   hear(id: string, present: Present<State>, now: Millis): void {
     const { node, author } = present;
-    const before = this.#known.get(`${node} ${id}`)?.present;
+    const before = this.#known.get(`${node} ${id}`);
     if (before === undefined && this.#known.size >= OTHERS_MAX) return;
-    const isSame = before !== undefined && JSON.stringify(before) === JSON.stringify(present);
-    this.#known.set(`${node} ${id}`, { id, present: isSame ? before : present, heardAt: now });
+    const isSame = before !== undefined && JSON.stringify(before.present) === JSON.stringify(present);
+    const latest = isSame ? { present: before.present, changedAt: before.changedAt } : { present, changedAt: now };
+    this.#known.set(`${node} ${id}`, { id, heardAt: now, ...latest });
     if (author === undefined || before !== undefined) return;
     const keys = [...this.#known.keys()].filter((key) => key.startsWith(node));
     for (const key of keys.slice(0, -IDS_PER_GUEST_MAX)) this.#known.delete(key);

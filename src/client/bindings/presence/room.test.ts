@@ -77,7 +77,7 @@ test.each(["stays", "leaves too"])(
 
 test("the entry of a presence that has left waits for its successor only as long as for any reply", () => {
   const peers = new Peers();
-  peers.hear("old", { node: "node", state: {} }, 0);
+  peers.hear("old", { node: "node", device: "laptop", state: {} }, 0);
   peers.remove("node", "old", { id: "new", now: 0 });
   expect([peers.all.length, peers.probed]).toEqual([1, ["new"]]);
   peers.review(3_500, false);
@@ -86,7 +86,7 @@ test("the entry of a presence that has left waits for its successor only as long
 
 test("a page that was frozen gives a probed peer time to reply, but only once", () => {
   const peers = new Peers();
-  peers.hear("id", { node: "node", state: {} }, 0);
+  peers.hear("id", { node: "node", device: "laptop", state: {} }, 0);
   peers.review(60_000, true);
   expect(peers.probed).toEqual(["id"]);
   peers.review(120_000, true);

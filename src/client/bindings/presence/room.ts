@@ -19,6 +19,7 @@ import { LiveSource } from "../../values/live.ts";
 import { STATE_DEPTH_MAX, intervalMs, isShallow, trySend } from "../guest-traffic.ts";
 import { isLinked } from "../is-linked.ts";
 import { throttle } from "../throttle.ts";
+import { lightTabsId } from "./light-tabs.ts";
 import { Peers, type Present } from "./peers.ts";
 
 /** This page's membership in a room. Returned by `presence`. */
@@ -41,7 +42,14 @@ export interface Presence<State> {
    */
   readonly others: Live<readonly Present<State>[]>;
   /**
-   * Removes this page from the other pages' lists, and empties its own list. Calling `leave` again has no effect.
+   * Like `others`, but lists people instead of tabs: it has one entry for each `device`, and none for this page's own.
+   * Of a person's tabs, the entry is the one whose state has changed last.
+   */
+  readonly people: Live<readonly Present<State>[]>;
+  /** The `device` under which the other pages list this one. An entry of `others` with this id is the user's own tab. */
+  readonly device: string;
+  /**
+   * Removes this page from the other pages' lists, and empties its own lists. Calling `leave` again has no effect.
    *
    * ```ts
    * presence(store, { name: "Ada" }).leave();
@@ -56,7 +64,7 @@ const TICK_MS: Millis = 500;
 const PAUSED_MS: Millis = 1_500;
 /** The state is repeated at the first tick after this time. */
 const REPEAT_MS: Millis = 3_500;
-/** Leaves room in a message for PROBED_MAX ids. */
+/** Leaves room in a message for the device and PROBED_MAX ids. */
 const STATE_BYTES_MAX = CHANNEL_BYTES_MAX - 1_024;
 const PROBED_MAX = 16;
 /** Ids are echoed in `asks`, so a long one would make the messages of other pages too large to send. */
@@ -68,6 +76,8 @@ const GUEST_STATE = kind(`an object of at most ${STATE_DEPTH_MAX} levels`, (stat
 interface PresenceMessage {
   /** Identifies one call of `presence`. A reload or a hot module replacement produces a new id. */
   readonly id: string;
+  /** Guests omit this, because their verified person takes its place. */
+  readonly device?: string;
   /** Null if the sender is leaving. */
   readonly state: object | null;
   /** The ids of the peers that should reply with their state. */
@@ -81,9 +91,11 @@ const entered = new WeakMap<ExtensionHost, Map<string, { readonly name: string; 
 
 export class Room<State extends object> implements Presence<State> {
   readonly others = new LiveSource<readonly Present<State>[]>([], "live");
+  readonly people = new LiveSource<readonly Present<State>[]>([], "live");
   readonly #host: ExtensionHost;
   readonly #channel: Channel<PresenceMessage>;
   readonly #id: string;
+  readonly #node: string;
   readonly #left = new AbortController();
   readonly #name: string;
   readonly #peers = new Peers<State>();
@@ -92,6 +104,7 @@ export class Room<State extends object> implements Presence<State> {
   readonly #sendSoon: () => void;
   readonly #onTick: (() => void) | undefined;
   #state: State;
+  #sentDevice: string | undefined;
   #probesAll = true;
   #isLinked = true;
   #refusal: AccessError | undefined;
@@ -105,6 +118,7 @@ export class Room<State extends object> implements Presence<State> {
     this.#state = copyOf(state);
     this.#tickedAt = host.now();
     this.#id = host.randomHex(8);
+    this.#node = store.status.node;
     this.#name = `$presence/${room}`;
     const refusal = this.#refusalOf(this.#state);
     if (refusal !== undefined) throw refusal;
@@ -139,6 +153,10 @@ export class Room<State extends object> implements Presence<State> {
     return copyOf(this.#state);
   }
 
+  get device(): string {
+    return this.#host.guest()?.person ?? this.#host.zone() ?? lightTabsId() ?? this.#node;
+  }
+
   readonly set = (change: Partial<State>): void => {
     // Validate the change first, because spreading would treat a Map or a promise as an empty change.
     copyOf(change);
@@ -158,8 +176,10 @@ export class Room<State extends object> implements Presence<State> {
     entered.get(this.#host)!.delete(this.#id);
     if (!this.#host.over.aborted) this.#sendGoodbye();
     this.#channel.close();
-    this.others.set([], "offline");
-    this.others.end();
+    for (const list of [this.others, this.people]) {
+      list.set([], "offline");
+      list.end();
+    }
   };
 
   /** Why a guest may not share this state. Throws for a state that the other pages would ignore. */
@@ -183,8 +203,9 @@ export class Room<State extends object> implements Presence<State> {
     if (typeof id !== "string" || (author !== undefined && !(ID.test(id) && isShallow(state)))) return;
     const now = this.#host.now();
     const next = typeof successor === "string" && ID.test(successor) ? { id: successor, now } : undefined;
+    const device = author ?? (typeof message["device"] === "string" ? message["device"] : node);
     if (!isPlain(state)) this.#peers.remove(node, id, next);
-    else this.#peers.hear(id, { node, state: state as State, ...(author !== undefined && { author }) }, now);
+    else this.#peers.hear(id, { node, device, state: state as State, ...(author !== undefined && { author }) }, now);
     if (now - this.#tickedAt > TICK_MS) this.#tick();
     if (asks === "all" || (Array.isArray(asks) && asks.includes(this.#id))) this.#onProbe(node, author);
     this.#show();
@@ -207,7 +228,8 @@ export class Room<State extends object> implements Presence<State> {
     this.#peers.review(now, now - this.#tickedAt > PAUSED_MS);
     this.#tickedAt = now;
     this.#onTick?.();
-    if (now >= this.#sendsAt || this.#peers.probed.length > 0) this.#sendSoon();
+    // A light client learns only after a moment which browser it is in.
+    if (now >= this.#sendsAt || this.#peers.probed.length > 0 || this.device !== this.#sentDevice) this.#sendSoon();
     this.#show();
   }
 
@@ -220,7 +242,9 @@ export class Room<State extends object> implements Presence<State> {
     if (this.#left.signal.aborted || this.#refusal !== undefined) return;
     const { probed } = this.#peers;
     const asks = this.#probesAll || probed.length > PROBED_MAX ? "all" : probed;
-    const error = trySend(() => this.#channel.send({ id: this.#id, state: this.#state, asks }));
+    this.#sentDevice = this.device;
+    const claim = this.#host.guest() === undefined && { device: this.#sentDevice };
+    const error = trySend(() => this.#channel.send({ id: this.#id, ...claim, state: this.#state, asks }));
     // After a limit, the next tick tries again. If the ids made the message too large, "all" is shorter.
     this.#probesAll = error !== undefined && (this.#probesAll || error instanceof AccessError);
     this.#sendsAt = error === undefined ? this.#host.now() + REPEAT_MS : -Infinity;
@@ -234,12 +258,16 @@ export class Room<State extends object> implements Presence<State> {
   }
 
   #show(): void {
+    this.#showIn(this.others, this.#peers.all);
+    this.#showIn(this.people, this.#peers.people(this.device));
+  }
+
+  #showIn(list: LiveSource<readonly Present<State>[]>, all: readonly Present<State>[]): void {
     if (this.#left.signal.aborted) return;
-    const { all } = this.#peers;
-    const current = this.others.shared;
+    const current = list.shared;
     const isSame = all.length === current.length && all.every((present, i) => present === current[i]);
     const state = this.#isLinked && this.#refusal === undefined ? "live" : "offline";
-    this.others.set(isSame ? current : all, state, false, this.#refusal);
+    list.set(isSame ? current : all, state, false, this.#refusal);
   }
 }
 
