@@ -15,3 +15,4 @@ export {
 } from "./client/bindings/counters-and-sets.ts";
 export { WrongKindError } from "./client/bindings/wrong-kind-error.ts";
 export { type Conflicts, conflictsOf, edited, record, resolving } from "./client/bindings/records/record.ts";
+export { positionAt, sortedByPosition } from "./client/bindings/positions.ts";
