@@ -31,7 +31,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...docs("troubleshooting", "forgetting", "cli", "upgrades"),
   ],
   "Use DynamoDB locally": docs("dynamodb-local", "dynamodb-faults", "dynamodb", "streams", "partiql"),
-  "Kinds of data": docs("crdts", "schemas", "files", "sealed", "channels"),
+  "Kinds of data": docs("crdts", "undo", "schemas", "files", "sealed", "channels"),
   Tables: docs("tables", "table-queries", "partitions", "capacity", "table-availability"),
   Integrations: docs("frameworks", "sveltekit", "queries", "node", "adapters"),
   "Test your application": docs("playwright", "playwright-reference", "test-cluster", "inspector"),

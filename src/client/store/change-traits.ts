@@ -38,6 +38,18 @@ export type Change<Value> = ((value: Value | undefined) => Value) & {
  */
 export const DELETE_FINDS = Symbol.for("tabring.delete-finds");
 
+/** An option of `put`, `update` and `delete`: an `OnPlanned`, through which an undo history learns what they replace. */
+export const ON_PLANNED = Symbol.for("tabring.on-planned");
+
+/**
+ * Called each time that a write is computed, with functions that decode the key's value before and after it. They
+ * return undefined for no value, and throw for one that cannot be read.
+ */
+export type OnPlanned<Value> = (before: () => Value | undefined, after: () => Value | undefined) => void;
+
+export const onPlannedIn = <Value>(options: unknown): OnPlanned<Value> | undefined =>
+  (options as { readonly [ON_PLANNED]?: OnPlanned<Value> } | null | undefined)?.[ON_PLANNED];
+
 /** The property in which a codec offers a `Runs` for each call, given an object that identifies the store. */
 export const CODEC_RUNS = Symbol.for("tabring.codec-runs");
 

@@ -19,6 +19,9 @@ import {
   CODEC_CONFLICTS,
   CODEC_RUNS,
   type FieldConflicts,
+  ON_PLANNED,
+  type OnPlanned,
+  onPlannedIn,
 } from "../../store/change-traits.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json, jsonCopy } from "../../store/json.ts";
@@ -57,6 +60,8 @@ export interface FieldEdit {
   readonly view?: View;
   /** The value behind `view`, whose digests are those of the stored fields only if no schema converts them. */
   readonly shown?: Fields;
+  /** Takes the place of the time of the written fields; see `written`. */
+  readonly rank?: number;
 }
 
 type Change = ((value: Fields | undefined) => Fields) & { [CHANGE_INTENT]?: unknown; [FIELD_EDIT]?: FieldEdit };
@@ -255,7 +260,9 @@ export function recordBucket(
       change,
       repeatedChange<Fields>(() => !call.isOver()),
     );
-    let first: (Required<Omit<FieldEdit, "shown">> & { readonly texts: Texts; readonly isGuess: boolean }) | undefined;
+    let first:
+      | (Required<Pick<FieldEdit, "names" | "view">> & { readonly texts: Texts; readonly isGuess: boolean })
+      | undefined;
     /** Returns the change's result, and the fields that it writes if it names them. */
     const run = (shown: () => Fields | undefined, record: FieldRecord): [Texts, FieldEdit | undefined] => {
       try {
@@ -293,7 +300,8 @@ export function recordBucket(
       const created = [...record.fields].flatMap(([name, [shown]]) => (shown!.at === IMPLIED ? [name] : []));
       const guessed = isGuess ? without([...new Set([...names, ...created])], change[FIELD_EDIT]?.names ?? []) : [];
       const filled = written(withDefaults, view, texts, guessed, guessRank());
-      const next = shapes.toStore(address, record, written(filled, view, texts, without(names, guessed)));
+      const chosen = written(filled, view, texts, without(names, guessed), change[FIELD_EDIT]?.rank);
+      const next = shapes.toStore(address, record, chosen);
       // A put that is called next replaces this result, as it would once the update has resolved.
       call.wrote(next, viewOf(next));
       return showRecord(next);
@@ -306,6 +314,17 @@ export function recordBucket(
       [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
     };
     return { key, change: Object.assign(apply, traits), call, onWritten };
+  };
+
+  /** The writer has no schema, so the values that it reports must be converted to those that the caller knows. */
+  const reportingShown = <Given>(key: string, options: Given): Given => {
+    const onPlanned = onPlannedIn<Fields>(options);
+    const shown = (read: () => Fields | undefined) => () => {
+      const value = read();
+      return value && toShow(addressOf(key), historyOf(value)!);
+    };
+    const report: OnPlanned<Fields> = (before, after) => onPlanned!(shown(before), shown(after));
+    return onPlanned ? { ...options, [ON_PLANNED]: report } : options;
   };
 
   const writeAll = (writes: readonly BulkPut[], options: unknown) =>
@@ -325,7 +344,7 @@ export function recordBucket(
     async update(key, change: Change, options) {
       parseArgument("The `change` argument of update", change, FUNCTION, NOTHING);
       const [address, { change: apply, call }] = [addressOf(key), updateOf(key, change)];
-      const { value, result } = await ending([{ call }], writer.update(key, apply, options));
+      const { value, result } = await ending([{ call }], writer.update(key, apply, reportingShown(key, options)));
       const record = historyOf(value)!;
       // A put that was called later already knows more than this result.
       const isOutdated = call.isFollowed() || views.hasCalls(address);
@@ -333,7 +352,7 @@ export function recordBucket(
     },
     async put(key, value, options) {
       const { change, call } = putOf(key, value, options?.context);
-      return (await ending([{ call }], writer.update(key, change, options))).result;
+      return (await ending([{ call }], writer.update(key, change, reportingShown(key, options)))).result;
     },
     async putMany(entries, options) {
       const pin = views.pinAll();

@@ -15,7 +15,7 @@ import { within } from "../../../host/driver/time-limit.ts";
 import { composed } from "../../../base/spellings.ts";
 import { untilAborted } from "../../../host/driver/until-aborted.ts";
 import type { Looked } from "../../offline/device-reads.ts";
-import { CODEC_RUNS, type Change, DELETE_FINDS, type Runs } from "../change-traits.ts";
+import { CODEC_RUNS, type Change, DELETE_FINDS, type Runs, onPlannedIn } from "../change-traits.ts";
 import type { DeleteFinds } from "../../offline/request-host.ts";
 import { isJsonCodec } from "../json.ts";
 import type { Validator } from "../schema.ts";
@@ -33,7 +33,7 @@ import type { ReadOptions, Timed, WriteOptions } from "../../offline/request-hos
 import { Update } from "./update.ts";
 import { VersionReader } from "./versions.ts";
 import { type OnFound, watchKey } from "./watch.ts";
-import { type BucketSteps, clockOf } from "./write-call.ts";
+import { type BucketSteps, type WriteCall, clockOf } from "./write-call.ts";
 
 /** With `reportsError`, a read returns the error of an unreadable value instead of throwing it. */
 type Read = ReadOptions & { readonly reportsError?: true };
@@ -228,10 +228,24 @@ export function makeBucket<Value>(
       return get(forms, asked);
     });
 
-  const startPut = (all: KeyForms, bytes: Uint8Array | null, given: WriteOptions) => {
+  /** Reports each plan of a call to the `ON_PLANNED` in its caller's options, if there is one. */
+  const reporting = (call: WriteCall, given: unknown): WriteCall => {
+    const onPlanned = onPlannedIn<Value>(given);
+    if (onPlanned === undefined) return call;
+    const planOf = call.plan.bind(call);
+    call.plan = (address, found, loan) => {
+      const plan = planOf(address, found, loan);
+      const before = () => versions.read(address, found.siblings).value;
+      if (plan) onPlanned(before, () => versions.read(address, [{ value: plan.value, at: 0, operation: "" }]).value);
+      return plan;
+    };
+    return call;
+  };
+
+  const startPut = (all: KeyForms, bytes: Uint8Array | null, asked: WriteOptions, given: unknown) => {
     clears.beforeWrites(() => [all]);
-    return startEdit(all, given, (forms) =>
-      new BucketWrite(steps, forms, new Put(steps, forms, bytes, given), given).finish(),
+    return startEdit(all, asked, (forms) =>
+      new BucketWrite(steps, forms, reporting(new Put(steps, forms, bytes, asked), given), asked).finish(),
     );
   };
 
@@ -273,11 +287,11 @@ export function makeBucket<Value>(
     get: async (key, given) => startGet(formsOf(name, key, keys), optionsOf("get", given)),
     async put(key, value, given) {
       const all = formsOf(name, key, keys);
-      return startPut(all, encode(all.fresh, value as Value), optionsOf("put", given));
+      return startPut(all, encode(all.fresh, value as Value), optionsOf("put", given), given);
     },
     async delete(key, given) {
       const finds = (given as { readonly [DELETE_FINDS]?: DeleteFinds } | null | undefined)?.[DELETE_FINDS];
-      return startPut(formsOf(name, key, keys), null, { ...optionsOf("delete", given), finds });
+      return startPut(formsOf(name, key, keys), null, { ...optionsOf("delete", given), finds }, given);
     },
     async create(key, value, given) {
       const all = formsOf(name, key, keys);
@@ -299,7 +313,7 @@ export function makeBucket<Value>(
       clears.beforeWrites(() => [all]);
       const call = new Update(steps, change as Change<Value>, asked);
       const updating = startEdit(all, asked, async (forms) => {
-        const result = await new BucketWrite(steps, forms, call, asked).finish();
+        const result = await new BucketWrite(steps, forms, reporting(call, given), asked).finish();
         call.isOver = true;
         return { value: call.valueWritten(validator !== undefined), result };
       });
