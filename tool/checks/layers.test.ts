@@ -43,6 +43,7 @@ const CLIENT_ORDER = [
   "src/client/bindings/",
   "src/client/open/",
   "src/client/react/",
+  "src/client/svelte/",
 ];
 
 const TABLES = "src/core/tables/";
