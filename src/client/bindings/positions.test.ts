@@ -7,8 +7,8 @@ import { testCluster } from "../../testing.ts";
 
 const sorted = (positions: readonly string[]) => sortedByPosition(positions, (position) => position);
 
-test("every item sorts to the index at which it was inserted", () => {
-  fc.assert(
+test("every item sorts to the index at which it was inserted", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 200, size: "max" }), (draws) => {
       const positions: string[] = [];
       for (const draw of draws) {

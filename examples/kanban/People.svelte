@@ -1,0 +1,30 @@
+<script lang="ts">
+  import { onDestroy, untrack } from "svelte";
+  import type { Store } from "tabring";
+  import { presence } from "tabring/presence";
+  import { reactive } from "tabring/svelte";
+
+  const { store }: { store: Store } = $props();
+  const here = untrack(() => presence(store, { name: "" }));
+  const people = reactive(here.people);
+  // The name is stored under the device, so that it survives a reload and is the same in all of a browser's tabs.
+  const names = untrack(() => store.bucket<string>("names"));
+  const name = reactive(names.live(here.device));
+  $effect(() => here.set({ name: name.current ?? "" }));
+  onDestroy(() => here.leave());
+</script>
+
+<div class="people">
+  <small>You</small>
+  <input
+    aria-label="Your name"
+    placeholder="Your name"
+    maxlength="40"
+    value={name.current ?? ""}
+    onchange={(event) => names.put(here.device, event.currentTarget.value.trim())}
+  />
+  <ul aria-label="Also here">
+    {#each people.current as { device, state } (device)}<li>{state.name || "Somebody"}</li>{/each}
+  </ul>
+  {#if people.current.length === 0}<small>Nobody else is here.</small>{/if}
+</div>
