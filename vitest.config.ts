@@ -38,6 +38,7 @@ const optimizeDeps = {
     "@tanstack/db",
     "@tanstack/react-db",
     "fast-check",
+    "fractional-indexing",
     "idb",
     "jsonc-parser",
     "valibot",

@@ -38,7 +38,7 @@ export type Change<Value> = ((value: Value | undefined) => Value) & {
  */
 export const DELETE_FINDS = Symbol.for("tabring.delete-finds");
 
-/** An option of `put`, `update` and `delete`: an `OnPlanned`, through which an undo history learns what they replace. */
+/** An option of `put`, `update` and `delete`: an `OnPlanned`, which tells an undo history what they replace. */
 export const ON_PLANNED = Symbol.for("tabring.on-planned");
 
 /**

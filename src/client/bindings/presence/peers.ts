@@ -48,7 +48,7 @@ export class Peers<State> {
     return [...new Map([...this.#known.values()].map(({ present }) => [present.node, present])).values()];
   }
 
-  /** One presence for each device except `own`, in order of arrival. The tab that has changed last is the active one. */
+  /** For each device except `own`, in order of arrival, the presence that has changed last. */
   people(own: string): Present<State>[] {
     const [shown, latest] = [new Set(this.all), new Map<string, Peer<State>>()];
     for (const peer of this.#known.values()) {

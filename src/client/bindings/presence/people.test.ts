@@ -1,4 +1,4 @@
-/** Presence tells the tabs of one browser from other people. `e2e/stores/kanban.e2e.ts` has light clients' real tabs. */
+/** Presence tells a browser's tabs from other people. `e2e/stores/kanban.e2e.ts` has light clients in real tabs. */
 
 import { expect, onTestFinished, test } from "vitest";
 import { type Presence, presence } from "../../../presence.ts";

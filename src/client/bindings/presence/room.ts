@@ -46,7 +46,7 @@ export interface Presence<State> {
    * Of a person's tabs, the entry is the one whose state has changed last.
    */
   readonly people: Live<readonly Present<State>[]>;
-  /** The `device` under which the other pages list this one. An entry of `others` with this id is the user's own tab. */
+  /** The `device` under which the other pages list this one. In `others`, it marks the user's own tabs. */
   readonly device: string;
   /**
    * Removes this page from the other pages' lists, and empties its own lists. Calling `leave` again has no effect.

@@ -81,7 +81,7 @@ type MergePart = (difference: Difference, current: unknown, name?: string) => un
 
 const plainPart: MergePart = ({ before, after }, current, name) => mergeJson(after, before, current, name);
 
-/** A record's field is reverted whole, like any write of it. If it hides a concurrent edit, that edit takes its place. */
+/** A record's field is reverted whole. If it hides a concurrent edit, that edit takes its place. */
 function recordField(record: Fields): MergePart {
   const conflicts = conflictsOf(record);
   return ({ before, after }, current, name) => {
