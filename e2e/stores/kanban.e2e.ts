@@ -82,11 +82,18 @@ test.describe("with a mailbox", () => {
     const { page } = ada;
     const questions: string[] = [];
     page.on("dialog", (dialog) => void (questions.push(dialog.message()) > 1 ? dialog.accept() : dialog.dismiss()));
-    const [boards, toList] = [page.getByRole("listitem"), () => page.getByRole("link", { name: "Boards" }).click()];
+    const boards = page.getByRole("listitem");
     await fillIn(page, "Board name", "Summer");
     const [download] = await Promise.all([page.waitForEvent("download"), press(page, "Export")]);
     const text = await readFile(await download.path(), "utf8");
-    await toList();
+    // The user leaves the board at once after an edit, which must still reach the mailbox.
+    const store = await ada.store();
+    await page.getByLabel("New card in Done").fill("Last");
+    await page.getByRole("button", { name: "Add" }).evaluate((add: HTMLElement) => {
+      add.click();
+      document.querySelector("a")!.click();
+    });
+    await expect.poll(() => store.evaluate(({ status }) => status.state)).toBe("closed");
 
     const copy = await createBoard(page, tabring, "Copy");
     const upload = (json: string) =>
@@ -108,7 +115,7 @@ test.describe("with a mailbox", () => {
     await expect(boards).toHaveCount(0);
     expect(questions.map((question) => question.split(" ")[0])).toEqual(["Delete", "Leave", "No", "Delete"]);
     await page.goto(link);
-    await expectBoard(page, "Tent, Map | |");
+    await expectBoard(page, "Tent, Map | | Last");
     await page.goto(copy);
     await expectSafety(page, "deleted");
     await expect(columnOf(page, "To do")).toBeHidden();

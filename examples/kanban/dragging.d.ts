@@ -1,7 +1,10 @@
-import type { DndZoneAttributes } from "svelte-dnd-action";
+import type { DndEvent } from "svelte-dnd-action";
 import type { Item } from "./cards.ts";
 
 // An attachment cannot declare the events that it dispatches.
 declare module "svelte/elements" {
-  interface HTMLAttributes<T> extends DndZoneAttributes<Item> {}
+  interface HTMLAttributes<T> {
+    onconsider?: (event: CustomEvent<DndEvent<Item>>) => void;
+    onfinalize?: (event: CustomEvent<DndEvent<Item>>) => void;
+  }
 }

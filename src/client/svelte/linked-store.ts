@@ -34,10 +34,17 @@ type Shown = Pick<LinkedStore, "state"> & Partial<Omit<LinkedStore, "open">>;
 /** Other parts of the fragment belong to the page, and may change without a new store. */
 const nameOf = ({ cluster, secret, grant, seal }: Invite): string => JSON.stringify([cluster, secret, grant, seal]);
 
+/** A write that a closed store has not sent stays on this device until the user opens the same link again. */
+async function closeWhenSaved(store: Store): Promise<void> {
+  for await (const { state } of store.safety) if (state !== "saving") break;
+  await store.close();
+}
+
 /**
  * Opens the store of the invite in the page's address, for as long as a template or an effect reads the result. When
- * a link or the Back button leads to another invite, or to none, it closes that store and opens the next. `options`
- * are added to every invite. Throws an `InvalidArgumentError` unless they are an object.
+ * a link or the Back button leads to another invite, or to none, it opens the next store, and closes the previous one
+ * once its `safety` is no longer "saving". `options` are added to every invite. Throws an `InvalidArgumentError`
+ * unless they are an object.
  *
  * ```ts
  * import { linkedStore } from "tabring/svelte";
@@ -55,7 +62,7 @@ export function linkedStore(options: Partial<OpenStoreOptions> = {}): LinkedStor
 
   function close(next: Shown): void {
     // A failure to open has been shown already, or concerns a link that the user has left.
-    opened?.opening.then((store) => store.close().catch(reportAside)).catch(() => undefined);
+    opened?.opening.then((store) => closeWhenSaved(store).catch(reportAside)).catch(() => undefined);
     [opened, shown] = [undefined, next];
   }
 
