@@ -147,7 +147,7 @@ test("both kinds of server give their stores the same parts and settings, apart 
 });
 
 test("testCluster either takes an option of startServer, or says that it lacks it", async () => {
-  const taken = ["checks", "forgetAfterMs", "history", "tableBytesMax"];
+  const taken = ["checks", "forgetAfterMs", "history", "mailbox", "tableBytesMax"];
   for (const name of Object.keys(SERVER_OPTIONS).filter((each) => !taken.includes(each)))
     await expect(testCluster(1, { servers: 1, [name]: {} })).rejects.toMatchObject({
       name: "InvalidArgumentError",

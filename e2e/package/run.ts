@@ -27,7 +27,7 @@ import { assertTrace, BUNDLE_TRACES, MODULE_TRACES } from "./stack-traces.ts";
 import { runAsUser } from "./user-command.ts";
 
 /** The limits of the unpacked package leave room for ordinary growth, but not for another build of the library. */
-const BYTES_MAX = 24_200_000;
+const BYTES_MAX = 25_000_000;
 const FILES_MAX = 1_820;
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);

@@ -14,7 +14,7 @@ const LIBRARY = "library.cjs";
 const INPUT = "\0entries";
 const PACKAGE = "\0package:";
 /** These dependencies are published only as ES modules, so the file includes them. */
-const INCLUDED = /^@noble\//;
+const INCLUDED = /^(@noble\/|fractional-indexing$)/;
 
 /**
  * `entries` are paths from the root, without an extension. Returns the files by their paths in `dist/commonjs`, and the

@@ -305,7 +305,7 @@ test("channels and presence continue when the page comes back", async () => {
   near.send("after");
   await browser.settle();
   expect(received).toEqual(["echo before", "echo after"]);
-  expect(others.current).toEqual([{ node: nodeId(2), state: { name: "Ada" } }]);
+  expect(others.current).toEqual([{ node: nodeId(2), device: "here", state: { name: "Ada" } }]);
   await other.close();
 });
 
