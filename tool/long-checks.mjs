@@ -201,6 +201,7 @@ const TIMED_STEPS = [
   ["application", "simulator, edits of shared lists", timedSeeds("edits"), 1, 10],
   ["application", "simulator, edits by member tabs", timedSeeds("edits,members"), 1, 10],
   ["copies", "simulator, devices that open and close over days", timedSeeds("days"), 1, 10],
+  ["copies", "simulator, the same with a mailbox that fails", timedSeeds("days,mailbox"), 1, 10],
   ["application", "simulator, frequent edits and lost replies", timedSeeds("edits,busy"), 1, 10],
   ["copies", "simulator, members with copies", timedSeeds("buckets,copies"), 1, 10],
   ["lines", "simulator, slow lines", timedSeeds("lines"), 1, 10],
