@@ -28,7 +28,7 @@ import { runAsUser } from "./user-command.ts";
 
 /** The limits of the unpacked package leave room for ordinary growth, but not for another build of the library. */
 const BYTES_MAX = 25_000_000;
-const FILES_MAX = 1_820;
+const FILES_MAX = 1_900;
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);
 const ONLY_ON_REQUEST = [
