@@ -167,7 +167,7 @@ describe.each([true, false])("typing before the value has loaded (cache: %s)", (
       ["An essay", ...siblings],
     ]);
     await edit("An essay!");
-    expect(await values()).toEqual(["An essay!"]);
+    expect(await values()).toEqual(["An essay!", ...siblings]);
   });
 
   test("is saved if the key is empty", async () => {

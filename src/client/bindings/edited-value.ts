@@ -4,6 +4,9 @@
  *
  * An edit that is made before the value has loaded is blind, and so are the edits that build on it. It is saved only if
  * the key turns out to have no other value.
+ *
+ * An edit replaces only the value that it was typed over. The key's other values stay as a conflict, even if another
+ * part of the page shows them: somebody who is typing has not chosen between them.
  */
 
 import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
@@ -12,9 +15,10 @@ import { hash52 } from "../../base/hash52.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { Unrepeatable } from "../offline/draft.ts";
 import { repeatedChange } from "../store/buckets/repeated-change.ts";
+import { SPARES } from "../store/change-traits.ts";
 import { CHANGE_INTENT, extensionHost } from "../store/extension-host.ts";
 import { exactJson } from "../store/json.ts";
-import { LiveSource, type Shared, sharedOf } from "../values/live.ts";
+import { LiveSource, type Shared, UNREAD_VALUES, sharedOf } from "../values/live.ts";
 
 type Change<Value> = (value: Value | undefined) => Value;
 
@@ -47,6 +51,8 @@ export class EditedValue<Value> {
    */
   #edits: { value: Value | undefined }[] = [];
   #pins = 0;
+  /** The digests of the value that was shown when `#pins` was last 0, and of the edits since. */
+  #typedOver = new Set<number>();
   readonly #lacksOutbox: () => boolean;
   /** The unsettled edits of a store without an outbox, whose live values do not show waiting functions. */
   readonly #waiting: Write<Value>[] = [];
@@ -81,6 +87,8 @@ export class EditedValue<Value> {
     if (blind && edit === undefined) throw this.#notLoaded();
     const write = { change: change ?? (blind && unlessOther(value as Value, blind.digests)), value };
     const own = { value };
+    if (this.#pins === 0) this.#typedOver = new Set([hash52(this.#text ?? "")]);
+    this.#typedOver.add(digestOf(value));
     this.#edits.push(own);
     if (blind) blind.unsettled++;
     blind?.digests.add(digestOf(value));
@@ -132,7 +140,10 @@ export class EditedValue<Value> {
 
   async #write({ change, value }: Write<Value>): Promise<BucketPutResult> {
     if (change !== undefined) return (await this.#bucket.update(this.#key, change)).result;
-    return value === undefined ? this.#bucket.delete(this.#key) : this.#bucket.put(this.#key, value);
+    const values = Reflect.get(this.#live, UNREAD_VALUES) as readonly Value[];
+    const others = values.map(digestOf).filter((digest) => !this.#typedOver.has(digest));
+    const options: object = others.length > 0 ? { [SPARES]: (one: unknown) => others.includes(digestOf(one)) } : {};
+    return value === undefined ? this.#bucket.delete(this.#key, options) : this.#bucket.put(this.#key, value, options);
   }
 
   /** When the store runs the function, shows the later edits on top of its result, which has others' changes. */

@@ -38,6 +38,12 @@ export type Change<Value> = ((value: Value | undefined) => Value) & {
  */
 export const DELETE_FINDS = Symbol.for("tabring.delete-finds");
 
+/**
+ * An option of `put` and `delete`: a function that picks the key's values that the write must leave in place, although
+ * the page has got them. A form field shows only one of a key's values, and its user has seen no other.
+ */
+export const SPARES = Symbol.for("tabring.spares");
+
 /** An option of `put`, `update` and `delete`: an `OnPlanned`, which tells an undo history what they replace. */
 export const ON_PLANNED = Symbol.for("tabring.on-planned");
 

@@ -15,7 +15,7 @@ import { within } from "../../../host/driver/time-limit.ts";
 import { composed } from "../../../base/spellings.ts";
 import { untilAborted } from "../../../host/driver/until-aborted.ts";
 import type { Looked } from "../../offline/device-reads.ts";
-import { CODEC_RUNS, type Change, DELETE_FINDS, type Runs, onPlannedIn } from "../change-traits.ts";
+import { CODEC_RUNS, type Change, DELETE_FINDS, type Runs, SPARES, onPlannedIn } from "../change-traits.ts";
 import type { DeleteFinds } from "../../offline/request-host.ts";
 import { isJsonCodec } from "../json.ts";
 import type { Validator } from "../schema.ts";
@@ -242,7 +242,18 @@ export function makeBucket<Value>(
     return call;
   };
 
+  const spare = (address: Key, spares: (value: unknown) => boolean): void => {
+    const { device, followed, seen } = host;
+    const stored = followed.recordOf(address)?.set;
+    if (stored === undefined || !versions.showsNewest) return;
+    const { siblings } = device.outbox.over(address, stored, device.rowsToRead(address));
+    const spared = siblings.filter((one) => versions.read(address, [one]).values.some(spares));
+    seen.hide(address, spared);
+  };
+
   const startPut = (all: KeyForms, bytes: Uint8Array | null, asked: WriteOptions, given: unknown) => {
+    const spares = (given as { readonly [SPARES]?: (value: unknown) => boolean } | null | undefined)?.[SPARES];
+    if (spares) for (const address of all.all) spare(address, spares);
     clears.beforeWrites(() => [all]);
     return startEdit(all, asked, (forms) =>
       new BucketWrite(steps, forms, reporting(new Put(steps, forms, bytes, asked), given), asked).finish(),

@@ -97,6 +97,20 @@ export class SeenVersions {
     this.#setConflict(key, clock, { clock, hidden: rest, revealed: [...revealed, ...added].slice(-SIBLINGS_MAX) });
   }
 
+  /** Counts these versions as hidden values that the page has not got, until it gets them again. */
+  hide(key: Key, versions: readonly Hidden[]): void {
+    this.#beforeChange(key);
+    const seen = this.#keys.get(key);
+    if (seen === undefined || versions.length === 0) return;
+    const { clock = [], hidden = [], revealed = [] } = seen.conflict ?? {};
+    const conflict = {
+      clock: joinClocks(clock, seen.clock),
+      hidden: [...hidden.filter((one) => !hasValueOf(versions, one)), ...versions],
+      revealed: revealed.filter((one) => !hasValueOf(versions, one)),
+    };
+    this.#keys.set(key, { ...seen, clock: clockWithout(seen.clock, versions), conflict });
+  }
+
   /** The hidden values of the key's last read that the page has not got. */
   hiddenOf(key: Key): readonly Hidden[] {
     const { clock, conflict } = this.#keys.get(key) ?? UNSEEN;
