@@ -36,7 +36,7 @@ export const bindingMutants = mutantsIn<Mutant>({
     "own-tabs-complete-a-list": {
       trap: "A browser with two tabs finds a document empty, and inserts its initial text again.",
       bug: "A list is complete when the tabs of an offline browser have replied.",
-      ...by("yjs/first-link", "is not synced, and has no complete list"),
+      ...by("yjs/first-link", "have lost their keeping server"),
       find: "const { missesDevices } = device.contact.links;",
       replace: "const missesDevices = false;",
     },

@@ -1,8 +1,9 @@
 /** A provider does not take what its own device has for the whole document. */
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
 import { IncompleteListError } from "../../../base/errors.ts";
+import { testCluster } from "../../../testing.ts";
 import { TabringProvider, deleteDocument } from "../../../yjs.ts";
 import { opened, textOf, twoMembers, type } from "./testing/editors.ts";
 
@@ -50,6 +51,18 @@ test.each(SETUPS)("an offline device that %s is not synced, and has no complete 
   await cluster.pass(20_000);
   expect([textOf(provider), provider.isSynced, (await things.list()).complete]).toEqual(["Agenda;", true, true]);
   expect(lives.map(({ state }) => state)).toEqual(["live", "live"]);
+});
+
+test("two tabs that have lost their keeping server are a quorum, but have no complete list", async () => {
+  const cluster = await testCluster(2, { servers: 1 });
+  onTestFinished(() => cluster.close());
+  const second = await cluster.add({ sameBrowserAs: 1 });
+  cluster.cut([1, 2]);
+  await cluster.pass(DORMANT_MS);
+  const lives = [second.bucket("things").live(), second.bucket("things").live("key")];
+  for (const live of lives) live.subscribe(() => undefined);
+  await cluster.pass(DORMANT_MS);
+  expect(lives.map(({ state }) => state)).toEqual(["offline", "offline"]);
 });
 
 test("a tab that opens while all other devices are closed and dormant is synced without a delay", async () => {
