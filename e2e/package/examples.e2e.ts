@@ -21,6 +21,13 @@ test("whiteboard: a stroke appears at the same place on a screen of another size
     });
   await Promise.all([drawAt(laptop, 0.25), drawAt(phone, 0.75)]);
   for (const page of [laptop, phone]) await expect.poll(() => ink(page)).toEqual([250, 750]);
+  await laptop.getByLabel("The drawing").click({ button: "right" });
+  await press(phone, "Clear");
+  expect([await ink(laptop), await ink(phone)], "after a right click, and a dismissed question").toEqual([
+    [250, 750],
+    [250, 750],
+  ]);
+  phone.once("dialog", (dialog) => void dialog.accept());
   await press(phone, "Clear");
   await expect.poll(() => ink(laptop)).toEqual([]);
 });
@@ -33,6 +40,7 @@ test("presence: a visitor appears, types, and is gone when the page is closed", 
   await expect(phone.getByRole("listitem")).toHaveText(["Ada is here"]);
   await phone.getByLabel("Your name").fill("<b>Bob</b>");
   await expect(laptop.getByRole("listitem")).toHaveText(["<b>Bob</b> is typing …"]);
+  await expect(laptop.getByRole("listitem")).toHaveText(["<b>Bob</b> is here"]);
   await phone.close();
   await expect(laptop.getByRole("listitem")).toHaveText(["Nobody else is here."]);
 });
@@ -57,6 +65,27 @@ test("form: what is typed without a network survives a reload and reaches the ph
   await expect(phone.getByLabel("Findings")).toHaveValue("The roof leaks.");
 });
 
+test("form: typing on erases no colleague's text, and the choice stays until it is made", async ({ tabring, open }) => {
+  const device = await open("phone", "form/");
+  const [ada, bob] = [(await open("laptop", "form/")).page, device.page];
+  await tabring.online();
+  await expect(bob.getByLabel("Findings")).toBeEnabled();
+  await device.setOffline(true);
+  await ada.getByLabel("Findings").fill("The roof leaks.");
+  await expect(ada.getByText("Saved.")).toBeVisible();
+  await bob.getByLabel("Findings").pressSequentially("The door");
+  await device.setOffline(false);
+  await bob.getByRole("button", { name: "The roof leaks." }).waitFor();
+  await bob.getByLabel("Findings").pressSequentially(" sticks.");
+  await expect(ada.getByRole("button", { name: "The door sticks." })).toBeVisible();
+  await bob.reload();
+  await press(bob, "Keep all");
+  for (const page of [ada, bob]) {
+    await expect(page.getByLabel("Findings")).toHaveValue(/^(The roof leaks\.\n?|The door sticks\.\n?){2}$/);
+    await expect(page.getByRole("button")).toHaveCount(0);
+  }
+});
+
 test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ open }) => {
   const laptop = await open("laptop", "quiz/");
   const teacher = laptop.page;
@@ -66,7 +95,9 @@ test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ op
   const [ada, bob] = [(await open("phone", link)).page, (await open("tablet", link)).page];
   await Promise.all([press(ada, "Jupiter"), press(bob, "Mars")]);
   await expect(teacher.getByRole("listitem")).toHaveText(["Mars: 1", "Jupiter: 1", "Saturn: 0"]);
-  await press(bob, "Jupiter");
+  const again = await bob.context().newPage();
+  await again.goto(link);
+  await press(again, "Jupiter");
   await expect(teacher.getByRole("listitem")).toHaveText(["Mars: 0", "Jupiter: 2", "Saturn: 0"]);
 
   await Promise.all([ada, bob, teacher].map((page) => page.getByText("Applause").dblclick()));

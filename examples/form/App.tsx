@@ -1,28 +1,28 @@
 import { useEffect, useState } from "react";
 import { parseInvite } from "tabring";
-import { TabringProvider, useList, useLive, useStore, useValue } from "tabring/react";
+import { TabringProvider, useBucket, useLive, useStore, useValue } from "tabring/react";
 import { showFooter } from "../page.ts";
 
-/** Offers the texts that two devices wrote without seeing each other. Saving any text ends the conflict. */
-function Conflict({ id, onChoose }: { id: string; onChoose: (text: string) => void }) {
-  const store = useStore();
-  const entry = useList<string>("inspections", { prefix: id }).find(({ key }) => key === id);
-  const [hidden, setHidden] = useState<readonly string[]>([]);
-  useEffect(
-    () => store.on("conflict", (event) => event.name === id && setHidden(event.hidden as string[])),
-    [store, id],
-  );
-  // The conflict may have been ended since, on any device.
-  const others = hidden.filter((text) => text !== entry?.value && entry?.values?.includes(text));
-  if (!entry || others.length === 0) return null;
+/** Offers the texts that devices wrote without seeing each other. They all stay until somebody chooses. */
+function Conflict({ id }: { id: string }) {
+  const inspections = useBucket<string>("inspections");
+  const field = inspections.live(id);
+  useLive(field);
+  const texts = field.values ?? [];
+  // Typing replaces only the text in the field. A put also replaces the `values` that the page has read.
+  const choose = (text: string) => void inspections.put(id, text);
+  if (texts.length < 2) return null;
   return (
     <div className="column">
-      <small>Changed on two devices. Choose a text, or type one that replaces them all.</small>
-      {[entry.value, ...others].map((text, at) => (
-        <button key={at} type="button" onClick={() => onChoose(text)}>
+      <small>Changed on several devices. Which text should stay?</small>
+      {texts.map((text, at) => (
+        <button key={at} type="button" onClick={() => choose(text)}>
           {text || "(empty)"}
         </button>
       ))}
+      <button type="button" onClick={() => choose(texts.join("\n"))}>
+        Keep all
+      </button>
     </div>
   );
 }
@@ -46,7 +46,7 @@ function Field({ id, label, rows }: { id: string; label: string; rows: number })
     <div>
       <label htmlFor={id}>{label}</label> <small>{saving > 0 ? "Saving …" : outcome}</small>
       <textarea id={id} rows={rows} disabled={isLoading} value={text} onChange={(event) => save(event.target.value)} />
-      <Conflict id={id} onChoose={save} />
+      <Conflict id={id} />
     </div>
   );
 }

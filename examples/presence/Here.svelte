@@ -6,15 +6,22 @@
   const { store }: { store: Store } = $props();
   const here = untrack(() => presence(store, { name: "", typing: false }));
   const others = here.others;
-  onDestroy(() => here.leave());
+  let pause: ReturnType<typeof setTimeout> | undefined;
+  onDestroy(() => {
+    clearTimeout(pause);
+    here.leave();
+  });
+
+  function type(name: string): void {
+    here.set({ name, typing: true });
+    clearTimeout(pause);
+    pause = setTimeout(() => here.set({ typing: false }), 2_000);
+  }
 </script>
 
 <label>
   Your name
-  <input
-    oninput={(event) => here.set({ name: event.currentTarget.value, typing: true })}
-    onblur={() => here.set({ typing: false })}
-  />
+  <input oninput={(event) => type(event.currentTarget.value)} onblur={() => here.set({ typing: false })} />
 </label>
 <ul>
   {#each $others as { node, state } (node)}

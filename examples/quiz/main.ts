@@ -16,7 +16,8 @@ const store = await openStore(isLight ? { ...invite, light: true } : (invite ?? 
 const quiz = store.bucket<number>("quiz");
 const answers = store.bucket<string>("answers"); // One key for each question and pupil: a second answer replaces it.
 const applause = store.bucket("applause", counter()); // Claps of thirty phones at once add up.
-const pupil = (sessionStorage["pupil"] ??= newKey()) as string;
+// oxlint-disable-next-line no-restricted-globals -- All tabs of a browser are one pupil, with one vote.
+const pupil = (localStorage["pupil"] ??= newKey()) as string;
 
 const find = (selector: string) => document.querySelector<HTMLElement>(selector)!;
 const make = (tag: string, properties: object) => Object.assign(document.createElement(tag), properties);

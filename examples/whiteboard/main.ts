@@ -28,6 +28,7 @@ function pointOf({ offsetX, offsetY }: PointerEvent): [number, number] {
 }
 
 canvas.onpointerdown = (event) => {
+  if (event.button !== 0) return;
   const [x, y] = pointOf(event);
   canvas.setPointerCapture(event.pointerId);
   // Two points, so that a tap leaves a dot.
@@ -45,7 +46,8 @@ canvas.onpointerup = canvas.onpointercancel = ({ pointerId }) => {
   if (stroke) void strokes.put(newKey(), stroke);
 };
 document.querySelector("button")!.onclick = async () => {
-  for (const { key } of saved.current) await strokes.delete(key);
+  const keys = saved.current.map(({ key }) => key);
+  if (confirm("Erase the drawing for everybody?")) await Promise.all(keys.map((key) => strokes.delete(key)));
 };
 saved.subscribe(draw);
 

@@ -73,6 +73,19 @@ test("the printed link leads to one node in vite, after its restart and in vite 
   expect(await seedAt(await nextLink())).toBe(seed);
 });
 
+test("only links with the invite are printed", async () => {
+  const { config, nextLink } = await project();
+  const lines: string[] = [];
+  const logger = config.customLogger!;
+  const customLogger = { ...logger, info: (line: string) => (lines.push(line), logger.info(line)) };
+  const vite = await (await createServer({ ...config, customLogger })).listen();
+  onTestFinished(() => vite.close());
+  vite.printUrls();
+  const link = await nextLink();
+  vite.printUrls();
+  expect(lines.join("\n").match(/http:\S+/g)).toEqual([link, link]);
+});
+
 test("Vite keeps its own WebSocket, and does not serve a data folder in the project", async () => {
   const { root, config, nextLink } = await project({ dataFolder: "data" });
   const vite = await (await createServer(config)).listen();

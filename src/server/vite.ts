@@ -93,7 +93,8 @@ export default function tabring(options?: PluginOptions): Plugin {
   };
 }
 
-function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServer, options: PluginOptions): void {
+function attach(vite: ViteDevServer | PreviewServer, options: PluginOptions): void {
+  const { config, middlewares, httpServer } = vite;
   const { root, base, logger, publicDir, build } = config;
   const named = resolve(root, options.dataFolder ?? DEFAULT_DATA_FOLDER);
   for (const folder of [publicDir, build.outDir])
@@ -113,12 +114,21 @@ function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServ
   // With HTTPS, Vite's server also speaks HTTP/2, whose requests crash Express. The configuration is the wrong place
   // to prevent that, because a certificate plugin may enable HTTPS after every hook of this plugin.
   if (options.app && http instanceof TlsServer) Object.assign(http, { ALPNProtocols: ONLY_HTTP_1 });
+  // Vite's own addresses lack the invite, so a page that is opened by one of them would be in another cluster.
+  let printLinks = (): void => undefined;
+  const printAddresses = vite.printUrls.bind(vite);
+  if (!options.app) vite.printUrls = () => printLinks();
   http?.once("listening", () => {
     const report = (error: unknown): undefined => void logger.error(`Tabring: ${String(error)}`);
     const onNotice = (text: string): void => logger.warn(`Tabring: ${text}`);
     const startOwn = async (dataFolder: string) => {
-      const server = await startServer({ ...options, dataFolder, http, onNotice });
-      for (const line of inviteLines(server, base)) logger.info(`  ➜  ${line}`);
+      const server = await startServer({ ...options, dataFolder, http, onNotice }).catch((error: unknown) => {
+        printLinks = printAddresses;
+        if (vite.resolvedUrls) printLinks();
+        throw error;
+      });
+      printLinks = () => inviteLines(server, base).forEach((line) => logger.info(`  ➜  ${line}`));
+      printLinks();
       for (const line of server.dynamodb ? await dynamoDbLines(server.dynamodb, dataFolder) : []) logger.info(line);
       return server;
     };
