@@ -30,6 +30,7 @@
   let showsSharing = $state(false);
   let wanted = $state("");
   let refused = $state(false);
+  let clicked: string | undefined;
 
   const rows = $derived([...(cart?.items ?? [])]);
   const error = $derived(cart?.refusal ?? cart?.progress?.error);
@@ -73,6 +74,12 @@
     if (refused) return;
     switchTo(id);
     wanted = "";
+  }
+
+  /** After a row has gone, the next one is under the pointer. The rest of a double click must not change that book. */
+  function ifSameBook({ detail }: MouseEvent, book: string, change: () => unknown): void {
+    if (detail <= 1) clicked = book;
+    if (book === clicked) change();
   }
 
   /** Moves the focus to the cart, because the focused button disappears with its row. */
@@ -149,7 +156,13 @@
               </p>
             {/if}
             <div class="copies" role="group" aria-label="Copies of {title}">
-              <button aria-label="One fewer" data-testid="cart-fewer" onclick={() => cart.step(id, -1)}>−</button>
+              <button
+                aria-label="One fewer"
+                data-testid="cart-fewer"
+                onclick={(event) => ifSameBook(event, id, () => cart.step(id, -1))}
+              >
+                −
+              </button>
               <span class="numbers" data-testid="cart-quantity">{copies}</span>
               <button
                 aria-label="One more"
@@ -163,7 +176,7 @@
                 class="plain remove"
                 data-testid="cart-remove"
                 aria-label="Remove {title}"
-                onclick={() => remove(cart, id)}
+                onclick={(event) => ifSameBook(event, id, () => remove(cart, id))}
               >
                 Remove
               </button>
