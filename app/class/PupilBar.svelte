@@ -14,6 +14,7 @@
   import NameForm from "./NameForm.svelte";
   import { connectPupil } from "./pupil-line.ts";
   import { PupilState } from "./pupil-state.svelte.ts";
+  import { lastVote } from "./pupil.ts";
   import { CALL_MS } from "./roll-call.ts";
   import { type Seat, keepSeat, knownSeats, seatInGroup } from "./seats.ts";
   import StopNotice from "./StopNotice.svelte";
@@ -34,7 +35,10 @@
   const notice = $derived(accessNotice(me.guest, PUPIL));
   const task = $derived(me.otherGroup === undefined ? me.now?.on : undefined);
   const isHeldBack = $derived(me.guest !== undefined && me.now?.frozen === true && me.backlog === "waiting");
-  const delivery = $derived(me.backlog ?? me.deliveryOf(task?.place ?? ""));
+  const place = $derived(task?.place ?? "");
+  const round = $derived(desk.shown?.place === place ? desk.shown.round : (me.hold?.round ?? 0));
+  const hasVoted = $derived(lastVote(me.answerTo(place), round) !== undefined);
+  const delivery = $derived(me.backlog ?? (hasVoted ? me.deliveryOf(place) : undefined));
   const isThere = $derived(task === undefined ? hash.startsWith("#/shop") : fragmentBig(hash, false) === task.place);
 
   keepSeat(seat);
@@ -95,7 +99,6 @@
 
   // Open a new task once, in the visible tab. After that, the student is free to navigate elsewhere.
   $effect(() => {
-    const place = task?.place ?? "";
     // A teacher's page that has not loaded the class state yet sends roll calls with sequence number 0.
     if (me.now === undefined || (me.now.n === 0 && seat.followed !== undefined)) return;
     if (visibility !== "visible" || place === seat.followed || me.otherGroup !== undefined) return;
@@ -143,6 +146,8 @@
         {DELIVERY_WORDS[delivery]}
       {:else if task === undefined}
         You are in the class. Tasks open here by themselves.
+      {:else if me.isClosed(place, round)}
+        Your teacher has revealed the answer, so a vote no longer counts.
       {:else}
         Your task: <strong>{task.title}</strong>
       {/if}

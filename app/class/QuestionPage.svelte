@@ -41,7 +41,9 @@
     </div>
     <p role="status">
       {#if !isOver}
-        {last === undefined ? "Vote now." : "✓ Your vote is in. You can change it until your teacher ends the vote."}
+        {last === undefined
+          ? "Vote now."
+          : `${desk.voteWords(place)} You can change it until your teacher ends the vote.`}
       {:else if right === undefined}
         The vote has ended.
       {:else}

@@ -85,6 +85,10 @@ export const holdSchema = v.object({
   cue: v.optional(number),
   /** The task, if the teacher wrote it. Its right answer is omitted until it is revealed. */
   question: v.optional(ownQuestionSchema),
+  /** The id of the group to which a round was last revealed. */
+  group: v.optional(v.string()),
+  /** The revealed rounds of the latest tasks before this one, with the id of the group that has seen them. */
+  earlier: v.optional(v.array(v.object({ place: v.string(), group: v.string(), rounds: v.array(number) }))),
 });
 
 const answerSchema = v.strictObject({

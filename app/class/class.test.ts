@@ -150,6 +150,25 @@ test("the round reaches a phone that was cut off and a second tab, and a skipped
   expect([desk.holds(LESSON, 0), desk.holds(LESSON, 1), ada.hold?.revealed]).toEqual([true, false, 0]);
 });
 
+test("a vote does not count after its round was revealed, until the task is given again", async () => {
+  const { phone, open, teach, until } = await classroom();
+  const [teacher, ada] = [teach(), (desk.pupil = open(phone))];
+  await until(teacher, () => teacher.list !== "loading");
+  await teacher.give({ place: LESSON, title: "Quorums" });
+  await teacher.reveal(0);
+  await until(teacher, () => ada.hold?.revealed === 1);
+  desk.vote(LESSON, 0, "failed");
+  await teacher.give({ place: TASK, title: "Owners" });
+  await until(teacher, () => ada.hold?.place === TASK);
+  desk.vote(LESSON, 0, "failed");
+  desk.vote(LESSON, 1, "stale");
+  expect([desk.voteIn(LESSON, 0), desk.voteIn(LESSON, 1)]).toEqual([undefined, "stale"]);
+  await teacher.give({ place: LESSON, title: "Quorums" });
+  await until(teacher, () => ada.hold?.place === LESSON);
+  desk.vote(LESSON, 0, "failed");
+  expect(desk.voteIn(LESSON, 0)).toBe("failed");
+});
+
 test("a student is kept from held results, and is not left at a held round that the class has skipped", () => {
   const hold = withRevealed({ ...NOTHING_HELD, isOn: true, round: 1 }, 1);
   expect([0, 1, 2, 3].map((round) => forcedRound(hold, round, false))).toEqual([1, undefined, undefined, 2]);

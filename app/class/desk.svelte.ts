@@ -19,6 +19,8 @@ class Desk {
   pupil: PupilState | undefined = $state.raw();
   /** The student's connection to the class, once it is open. */
   store: Store | undefined = $state.raw();
+  /** The round of the lesson on this page. */
+  shown: { readonly place: string; readonly round: number } | undefined = $state.raw();
   /** The last answers submitted without a recipient. After a reload, the lab may load before the class code does. */
   #early: readonly { readonly task: string; readonly give: (pupil: PupilState) => void }[] = [];
 
@@ -52,6 +54,12 @@ class Desk {
   /** Hands in the prediction for one round of a lesson. The other rounds stay as they are. */
   vote(lesson: string, round: number, choice: string): void {
     this.handIn(lesson, [...Array<string>(round).fill(SKIPPED), choice]);
+  }
+
+  /** Says how far the student's vote in this task has got. */
+  voteWords(task: string): string {
+    const delivery = this.pupil?.deliveryOf(task) ?? "waiting";
+    return delivery === "arrived" ? "✓ Your vote is in." : DELIVERY_WORDS[delivery];
   }
 
   /** The student's last prediction for a round of a lesson. */

@@ -13,6 +13,8 @@ interface LessonPage {
   readonly rounds: number;
   /** The current round; `rounds` after the last one. */
   readonly round: () => number;
+  /** False at the introduction. */
+  readonly hasBegun: () => boolean;
   readonly hasPlayed: () => boolean;
   /** Shows the question of a round. */
   readonly goTo: (round: number) => void;
@@ -21,17 +23,19 @@ interface LessonPage {
 const POSITION = "tabring-round";
 
 /** Must be called while a component initializes. Outside a class it does nothing. */
-export function followClass({ place, rounds, round, hasPlayed, goTo }: LessonPage): void {
+export function followClass({ place, rounds, round, hasBegun, hasPlayed, goTo }: LessonPage): void {
   let followed: string | undefined;
   $effect(() => {
     const hold = desk.holdAt(place);
     if (hold === undefined) return;
     const [current, cue] = [round(), `${desk.seatId} ${hold.cue}`];
-    const wanted = cue === followed || hold.round === undefined ? current : (roundSince(cue) ?? hold.round);
+    const since = cue === followed ? undefined : roundSince(cue);
+    const wanted = cue === followed || hold.round === undefined ? current : (since ?? hold.round);
     followed = cue;
-    const to = forcedRound(hold, wanted, wanted === current && hasPlayed()) ?? (wanted === current ? -1 : wanted);
+    const stays = wanted === current && (since === undefined || hasBegun());
+    const to = forcedRound(hold, wanted, wanted === current && hasPlayed()) ?? (stays ? -1 : wanted);
     if (to >= 0 && to < rounds) untrack(() => goTo(to));
-    keepRound(cue, round());
+    if (hasBegun()) keepRound(cue, round());
   });
 }
 

@@ -19,8 +19,9 @@ import {
   mergePupils,
 } from "./class-record.ts";
 import type { GroupLabel } from "./groups.ts";
-import { type Pupil, type PupilAnswer, answered, mergePupil, nextStamp, stampsOf } from "./pupil.ts";
+import { type Pupil, type PupilAnswer, answered, isLesson, mergePupil, nextStamp, stampsOf } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, joinRollCall } from "./roll-call.ts";
+import { wasRevealed } from "./rounds.ts";
 
 const RETRY_MS = 1_000;
 const TIMEOUT_MS = 8_000;
@@ -103,9 +104,17 @@ export class PupilState {
     return this.#stored.includes(stamp) ? "stored" : "waiting";
   }
 
+  /** Whether the teacher has revealed the answer of this round to the student's group. */
+  isClosed(task: string, round: number): boolean {
+    const { hold, group = this.#taught } = this.#work;
+    return hold !== undefined && wasRevealed(hold, group?.id, task, round);
+  }
+
+  /** In a lesson, the answer ends with the vote for its latest round. */
   answer(task: string, answer: readonly string[]): void {
     // The record of a group does not change while another group is being taught.
-    if (this.otherGroup === undefined) this.take(answered(this.pupil, task, answer));
+    if (this.otherGroup !== undefined || this.isClosed(task, isLesson(task) ? answer.length - 1 : 0)) return;
+    this.take(answered(this.pupil, task, answer));
   }
 
   /** Lets the teacher show a counterexample to the class's task. Work on other exercises stays on the device. */

@@ -71,7 +71,7 @@ function inOrder(a: { readonly stamp: number }, b: { readonly stamp: number }): 
   return a.stamp - b.stamp || (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1);
 }
 
-const isLesson = (task: string): boolean => task.startsWith("#/lab/lesson/");
+export const isLesson = (task: string): boolean => task.startsWith("#/lab/lesson/");
 
 /** The last answer in each round. */
 function lastVotes({ task, answer }: Pick<PupilAnswer, "task" | "answer">): (readonly string[])[] {

@@ -6,6 +6,23 @@ export function isRevealed({ revealed, opened }: Hold, round: number): boolean {
   return round < revealed || opened?.includes(round) === true;
 }
 
+/** Every roll call carries these tasks. */
+const EARLIER_MAX = 20;
+
+/** Whether a group has seen the answer of a round, in the current task or an earlier one. */
+export function wasRevealed(hold: Hold, group: string | undefined, place: string, round: number): boolean {
+  if (hold.place === place) return isRevealed(hold, round);
+  return hold.earlier?.some((one) => one.place === place && one.group === group && one.rounds.includes(round)) === true;
+}
+
+/** The settings for a task that starts afresh. "Hold back results" carries over, and so does what was revealed. */
+export function withTask(hold: Hold, group: string, place: string): Hold {
+  const rounds = [...new Set([...Array(hold.revealed).keys(), ...(hold.opened ?? [])])];
+  const all = [...(hold.earlier ?? []), ...(rounds.length > 0 ? [{ place: hold.place, group, rounds }] : [])];
+  const earlier = all.filter((one) => one.place !== place).slice(-EARLIER_MAX);
+  return { n: hold.n, isOn: hold.isOn, place, revealed: 0, ...(earlier.length > 0 && { earlier }) };
+}
+
 /** Reveals one round. Rounds that the teacher has skipped stay held back. */
 export function withRevealed(hold: Hold, round: number): Hold {
   const opened = [...new Set([...(hold.opened ?? []), round])];

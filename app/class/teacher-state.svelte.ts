@@ -20,7 +20,7 @@ import { type Group, firstGroup, mergeGroup } from "./groups.ts";
 import { type OwnQuestion, type OwnQuestions, questionId } from "./own-question.ts";
 import { type Pupil, mergePupil, stampsOf, toldApart } from "./pupil.ts";
 import { type RollMessage, SILENT_CALLS_MAX, type Say, leadRollCall } from "./roll-call.ts";
-import { isRevealed, withRevealed } from "./rounds.ts";
+import { isRevealed, withRevealed, withTask } from "./rounds.ts";
 import type { Task } from "./tasks.ts";
 
 /** The receipts for one page between two calls, so that no student can use up the teacher's rate limit. */
@@ -43,11 +43,6 @@ interface PupilPage {
   readonly lastCall: number;
   /** The last receipt sent to this page, as JSON. */
   receipt: string | undefined;
-}
-
-/** The settings as they apply to a task. Only "Hold back results" carries over from another one. */
-function holdFor(place: string, hold: Hold): Hold {
-  return hold.place === place ? hold : { n: hold.n, isOn: hold.isOn, place, revealed: 0 };
 }
 
 export class TeacherState {
@@ -125,12 +120,12 @@ export class TeacherState {
 
   /** The round on the projector. A record that 0.3.0 has stored has none, and continues after the revealed rounds. */
   get round(): number {
-    const { round, revealed } = holdFor(this.now.on?.place ?? "", this.hold);
+    const { round, revealed } = this.#holdFor(this.now.on?.place ?? "", this.hold);
     return round ?? revealed;
   }
 
   isRevealed(round: number): boolean {
-    return isRevealed(holdFor(this.now.on?.place ?? "", this.hold), round);
+    return isRevealed(this.#holdFor(this.now.on?.place ?? "", this.hold), round);
   }
 
   /** The student's last counterexample in the current task. The student's page wrote it, so it can be any text. */
@@ -162,7 +157,7 @@ export class TeacherState {
     const { place = "", title = "", question } = task ?? {};
     // Answers mean nothing without their question, so it is saved first.
     if (question !== undefined && !(await this.#saveQuestion(question))) return false;
-    const isSaved = await this.#changeHold(place, ({ n, isOn }) => ({ n, isOn, place, revealed: 0, round: 0, cue: n }));
+    const isSaved = await this.#changeHold(place, (hold) => ({ ...this.#afresh(place, hold), round: 0, cue: hold.n }));
     return isSaved && this.set({ on: task && { place, title }, frozen: false });
   }
 
@@ -172,18 +167,32 @@ export class TeacherState {
   }
 
   reveal(round: number): Promise<boolean> {
-    return this.#changeHold(this.now.on?.place ?? "", (hold) => ({ ...withRevealed(hold, round), round }));
+    return this.#changeHold(this.now.on?.place ?? "", (hold) => ({
+      ...withRevealed(hold, round),
+      round,
+      group: this.groups[0].id,
+    }));
   }
 
   holdBack(isOn: boolean): Promise<boolean> {
     return this.#changeHold(this.now.on?.place ?? "", (hold) => ({ ...hold, isOn }));
   }
 
+  /** The settings as they apply to a task. */
+  #holdFor(place: string, hold: Hold): Hold {
+    return hold.place === place ? hold : this.#afresh(place, hold);
+  }
+
+  #afresh(place: string, hold: Hold): Hold {
+    // The teacher may have switched groups since the task was revealed.
+    return withTask(hold, hold.group ?? this.groups[0].id, place);
+  }
+
   /** `change` gets the latest setting, which another tab may have made, under its new sequence number. */
   #changeHold(place: string, change: (hold: Hold) => Hold): Promise<boolean> {
     const next = (known = NOTHING_HELD): Hold => {
       const before = latestHold([this.hold, known]);
-      const hold = change({ ...holdFor(place, before), n: Math.max(before.n + 1, Date.now()) });
+      const hold = change({ ...this.#holdFor(place, before), n: Math.max(before.n + 1, Date.now()) });
       const own = this.questions.get(place);
       if (own === undefined) return hold;
       return { ...hold, question: isRevealed(hold, 0) ? own : { text: own.text, choices: own.choices } };

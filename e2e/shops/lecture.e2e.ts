@@ -82,7 +82,6 @@ test("a class votes twice before the result is revealed, and the next group star
   await teacher.getByTestId("teach-show").click();
   await expect(votesFor(wrong)).toHaveText(["1", "1"]);
   await ada.reload();
-  await card.getByRole("button", { name: "Start" }).click();
   await expect(card).toContainText(/vote is in/i);
   await vote(right);
   await expect(votesFor(right)).toHaveText(["0", "1"]);

@@ -90,7 +90,7 @@
     <div role="status">
       {#if given !== undefined && isHeld}
         <p class="outcome" data-testid="assignment-held">
-          <strong>Your vote is in.</strong> You can change it until your teacher shows the result.
+          You can change your vote until your teacher shows the result.
         </p>
       {:else if given !== undefined}
         <p class="outcome" data-testid="assignment-outcome" data-right={verdict}>

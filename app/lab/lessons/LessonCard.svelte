@@ -12,7 +12,14 @@
   import type { LabSession } from "../session.svelte.ts";
   import { lessons } from "./index.ts";
   import { type Lesson, type Observation, type Step, pictureOf, unbroken } from "./lesson.ts";
-  import { type Predictions, keepPredictions, keepRounds, keptPredictions, withPrediction } from "./progress.ts";
+  import {
+    type Predictions,
+    keepPredictions,
+    keepRounds,
+    keepSeen,
+    keptPredictions,
+    withPrediction,
+  } from "./progress.ts";
   import Verdict from "./Verdict.svelte";
 
   interface Props {
@@ -57,11 +64,17 @@
     if (step !== "do" || session.performing || round === undefined) return;
     observed = round.observe(session.scene.world);
     step = "compare";
+    void keepSeen(lesson.id, index + 1);
+  });
+  $effect(() => {
+    desk.shown = { place, round: Math.min(index, lesson.rounds.length - 1) };
+    return () => (desk.shown = undefined);
   });
   followClass({
     place: untrack(() => place),
     rounds: untrack(() => lesson.rounds.length),
     round: () => index,
+    hasBegun: () => step !== "intro",
     hasPlayed: () => hasPlayed,
     goTo: backTo,
   });
@@ -148,6 +161,7 @@
     location.hash = fragmentBig(fragmentOfPlace(to), big);
   }
   async function again(): Promise<void> {
+    await keepSeen(lesson.id, index);
     await saveFinished(0);
     backTo(0);
     await focusText();
@@ -215,7 +229,7 @@
       <p class="soft" role="status" data-testid="lesson-held">
         {vote === undefined
           ? "Vote now. Your teacher will show the result later."
-          : "✓ Your vote is in. You can change it until your teacher shows the result."}
+          : `${desk.voteWords(place)} You can change it until your teacher shows the result.`}
       </p>
     {:else}
       <NextRow {session} {big} {words} quiet={asks} {back} next={() => void next()} />

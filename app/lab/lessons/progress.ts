@@ -23,6 +23,9 @@ const kept = new KeptMap<readonly string[]>("tabring-lab", "lessons");
 
 const ownPrefix = (): string => (desk.seatId === undefined ? "" : `${desk.seatId}:`);
 
+/** The name under which something of the student at this page is saved. */
+export const ownName = (name: string): string => ownPrefix() + name;
+
 export async function keptProgress(): Promise<Progress> {
   const prefix = ownPrefix();
   const own = (await kept.all()).filter(([name]) => name.startsWith(prefix));
@@ -30,7 +33,26 @@ export async function keptProgress(): Promise<Progress> {
 }
 
 export function keepRounds(lesson: string, first: readonly string[]): Promise<void> {
-  return kept.keep(ownPrefix() + lesson, first);
+  return kept.keep(ownName(lesson), first);
+}
+
+/** The most rounds of a lesson whose results the student has ever seen. Repeating the lesson does not lower it. */
+export function seenRounds(progress: Progress, lesson: string): number {
+  return Math.max(progress[lesson]?.length ?? 0, Number(progress[`${lesson}/seen`]?.[0] ?? 0));
+}
+
+export async function keepSeen(lesson: string, rounds: number): Promise<void> {
+  if (rounds >= seenRounds(await keptProgress(), lesson)) await kept.keep(ownName(`${lesson}/seen`), [`${rounds}`]);
+}
+
+/** The last code that has passed an exercise's check, and the exercise's number at that time. */
+export function passOf(progress: Progress, exercise: string): { seed: number; source: string } | undefined {
+  const [seed, source] = progress[`passed/${exercise}`] ?? [];
+  return source === undefined ? undefined : { seed: Number(seed), source };
+}
+
+export function keepPass(exercise: string, seed: number, source: string): Promise<void> {
+  return kept.keep(ownName(`passed/${exercise}`), [`${seed}`, source]);
 }
 
 /** Earlier releases saved only the finished rounds, whose predictions then count as both first and last. */
@@ -43,7 +65,7 @@ export async function keptPredictions(lesson: string): Promise<Predictions> {
 }
 
 export async function keepPredictions(lesson: string, { first, last }: Predictions): Promise<void> {
-  const name = ownPrefix() + lesson;
+  const name = ownName(lesson);
   await Promise.all([kept.keep(`${name}/first`, first), kept.keep(`${name}/last`, last)]);
 }
 
