@@ -42,6 +42,10 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
   await expect(await check(page, SOLUTIONS["merge-removals"].right(1))).toHaveAttribute("data-outcome", "passed");
   await page.reload();
   await expect(editorOf(page), "the code survives a reload").toContainText("removed.includes(id)");
+  await expect(page.getByTestId("exercise-solved")).toBeVisible();
+  await page.getByRole("button", { name: "Restore the starting code" }).click();
+  await expect(editorOf(page), "the question was dismissed").toContainText("removed.includes(id)");
+  page.once("dialog", (dialog) => void dialog.accept());
   await page.getByRole("button", { name: "Restore the starting code" }).click();
   await expect(editorOf(page)).not.toContainText("removed.includes(id)");
   await editorOf(page).press("ControlOrMeta+z");
@@ -49,6 +53,25 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
   await page.keyboard.press("Escape");
   await page.keyboard.press("Tab");
   await expect(page.getByTestId("exercise-check")).toBeFocused();
+  await page.getByRole("link", { name: /^Unit: / }).click();
+  await expect(page.locator("[data-lesson=merge-removals]")).toContainText("Done");
+});
+
+test("two tabs of an exercise edit the same code", async ({ openPage }) => {
+  const first = await openPage(MERGE);
+  const second = await first.context().newPage();
+  await second.goto(first.url());
+  await editorOf(second).waitFor();
+  for (const [page, other, word] of [
+    [first, second, "first"],
+    [second, first, "second"],
+  ] as const) {
+    await editorOf(page).press("ControlOrMeta+Home");
+    await page.keyboard.type(`// ${word}\n`);
+    await expect(editorOf(other)).toContainText(`// ${word}`);
+  }
+  await first.reload();
+  await expect(editorOf(first)).toContainText("// second// first");
 });
 
 test("a node's failure can be stepped through and opened by a link, and a right node passes @long", async ({

@@ -5,7 +5,7 @@
 
 import { expect } from "@playwright/test";
 import { assignments } from "../../app/lab/assignments/index.ts";
-import { UNITS } from "../../app/lab/course/units.ts";
+import { UNITS, unitOf } from "../../app/lab/course/units.ts";
 import { lessonNamed, lessons } from "../../app/lab/lessons/index.ts";
 import { unbroken } from "../../app/lab/lessons/lesson.ts";
 import { STEPS } from "../../app/lab/tour/steps.ts";
@@ -132,6 +132,9 @@ test("the first prediction counts after going back, after a reload and when a le
   await assertAccessible(page, ".task");
   await page.getByText("Repeat this lesson").click();
   await predict("stale");
+  const id = await page.getByTestId("lesson").getAttribute("data-lesson");
+  await page.goto(page.url().replace(/#.*/, `#/lab/unit/${unitOf("lesson", id!)!.id}`));
+  await expect(page.locator(`a[data-lesson="${id}"]`)).toContainText("Done");
 });
 
 test("the course's pages link to every lesson, assignment and exercise, and to the manual", async ({ openPage }) => {

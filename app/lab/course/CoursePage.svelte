@@ -68,7 +68,7 @@
       Your code sends the messages. A simulator loses, repeats and reorders them, cuts the network and crashes your
       nodes, and shows you a short history that goes wrong.
     </p>
-    <TaskCards id="ladder" links={exerciseLinks(LADDER)} isNumbered />
+    <TaskCards id="ladder" links={exerciseLinks(LADDER, progress)} isNumbered />
   </section>
   <section class="snug" aria-labelledby="appendix">
     <h2 id="appendix">Appendix: running it in production</h2>

@@ -33,7 +33,7 @@
         id: "exercises",
         title: "Exercises",
         about: "Write JavaScript, and let a checker attack it.",
-        links: exerciseLinks(unit.exercises),
+        links: exerciseLinks(unit.exercises, progress),
       },
     ].filter(({ links }) => links.length > 0),
   );

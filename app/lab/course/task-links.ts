@@ -3,7 +3,7 @@
 import { assignmentNamed } from "../assignments/index.ts";
 import { EXERCISE_TITLES, isExerciseId } from "../exercises/titles.ts";
 import { lessonNamed } from "../lessons/index.ts";
-import type { Progress } from "../lessons/progress.ts";
+import { type Progress, passOf, seenRounds } from "../lessons/progress.ts";
 import { fragmentOfPlace } from "../place.ts";
 import { workedHistoryNamed } from "./worked/index.ts";
 import { progressName } from "./worked/worked-history.ts";
@@ -16,15 +16,15 @@ export interface TaskLink {
   readonly state?: "new" | "begun" | "done";
 }
 
-function stateOf(predictions: readonly string[] = [], questions: number): NonNullable<TaskLink["state"]> {
-  return predictions.length === 0 ? "new" : predictions.length < questions ? "begun" : "done";
+function stateOf(seen: number, questions: number): NonNullable<TaskLink["state"]> {
+  return seen === 0 ? "new" : seen < questions ? "begun" : "done";
 }
 
 export function lessonLinks(ids: readonly string[], progress: Progress): TaskLink[] {
   return ids
     .flatMap((id) => lessonNamed(id) ?? [])
     .map(({ id, title, idea, rounds }) => {
-      const state = stateOf(progress[id], rounds.length);
+      const state = stateOf(seenRounds(progress, id), rounds.length);
       return { id, title, about: idea, state, href: fragmentOfPlace({ page: "lesson", id }) };
     });
 }
@@ -36,7 +36,7 @@ export function workedLinks(ids: readonly string[], progress: Progress): TaskLin
       id: progressName(history),
       title: history.title,
       about: `Prepares “${EXERCISE_TITLES[history.id]}”.`,
-      state: stateOf(progress[progressName(history)], history.questions.length),
+      state: stateOf(seenRounds(progress, progressName(history)), history.questions.length),
       href: fragmentOfPlace({ page: "worked", id: history.id }),
     }));
 }
@@ -51,8 +51,11 @@ export function assignmentLinks(ids: readonly string[]): TaskLink[] {
     }));
 }
 
-export function exerciseLinks(ids: readonly string[]): TaskLink[] {
-  return ids
-    .filter(isExerciseId)
-    .map((id) => ({ id, title: EXERCISE_TITLES[id], href: fragmentOfPlace({ page: "exercise", id, seed: 1 }) }));
+export function exerciseLinks(ids: readonly string[], progress: Progress): TaskLink[] {
+  return ids.filter(isExerciseId).map((id) => ({
+    id,
+    title: EXERCISE_TITLES[id],
+    ...(passOf(progress, id) && { state: "done" }),
+    href: fragmentOfPlace({ page: "exercise", id, seed: 1 }),
+  }));
 }

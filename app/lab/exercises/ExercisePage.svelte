@@ -1,18 +1,16 @@
 <!-- One exercise for practice or in a class. The student's code is kept in this browser. -->
 <script lang="ts">
   import { DELIVERY_WORDS, desk } from "../../class/desk.svelte.ts";
-  import { KeptMap } from "../../shared/kept-map.ts";
   import { manualPage } from "../../shared/manual.ts";
   import { LADDER, UNITS, unitOf } from "../course/units.ts";
+  import { keepPass, keptProgress, passOf } from "../lessons/progress.ts";
   import { type LabPlace, SEED_MAX, fragmentOfPlace } from "../place.ts";
   import type { Verdict } from "./check.ts";
+  import { draftOf, draftsLoaded, keepDraft } from "./drafts.svelte.ts";
   import ExerciseWork from "./ExerciseWork.svelte";
   import { EXERCISE_TITLES, type ExerciseId, isExerciseId } from "./titles.ts";
 
   let { place }: { place: Extract<LabPlace, { page: "exercise" }> } = $props();
-
-  const drafts = new KeptMap<string>("tabring-exercises", "drafts");
-  const kept = drafts.all();
 
   const { id, seed } = $derived(place);
   const title = $derived(isExerciseId(id) ? EXERCISE_TITLES[id] : "No such exercise");
@@ -24,6 +22,16 @@
   const following = $derived([...new Set([after(unit?.exercises ?? []), after(LADDER)])].filter(isKnown));
   const nextUnit = $derived(unit && UNITS[UNITS.indexOf(unit) + 1]);
   const delivery = $derived(desk.pupil?.deliveryOf(fragmentOfPlace(place)));
+
+  /** Read again when another student takes this seat. */
+  const progress = $derived(Promise.all([keptProgress(), draftsLoaded]).then(([all]) => all));
+
+  function onVerdict({ outcome, replay }: Verdict): void {
+    const source = draftOf(id);
+    if (outcome === "passed" && source !== undefined) void keepPass(id, seed, source);
+    const counterexample = outcome === "failed" ? replay : undefined;
+    desk.handInCheck(fragmentOfPlace(place), outcome === "undecided" ? "error" : outcome, counterexample);
+  }
 
   function isKnown(other: string | undefined): other is ExerciseId {
     return other !== undefined && isExerciseId(other);
@@ -58,19 +66,15 @@
     {/if}
   </header>
   {#if isExerciseId(id)}
-    {#await kept then all}
+    {#await progress then all}
+      {const pass = $derived(passOf(all, id))}
       <ExerciseWork
         {id}
         {seed}
-        source={all.find(([name]) => name === id)?.[1]}
-        onSource={(source: string) => void drafts.keep(id, source)}
-        onVerdict={({ outcome, replay }: Verdict) =>
-          desk.handInCheck(
-            fragmentOfPlace(place),
-            outcome === "undecided" ? "error" : outcome,
-            outcome === "failed" ? replay : undefined,
-          )
-        }
+        source={draftOf(id)}
+        isSolved={pass?.seed === seed && pass.source === draftOf(id)}
+        onSource={(source: string) => keepDraft(id, source)}
+        {onVerdict}
       />
     {/await}
     {#if delivery !== undefined}

@@ -19,16 +19,18 @@
   interface Props {
     id: ExerciseId;
     seed: number;
-    /** The code to begin with; undefined for the exercise's starting code. */
+    /** The saved code, which another tab may change. Undefined for the exercise's starting code. */
     source: string | undefined;
+    /** Whether that code has passed an earlier check. */
+    isSolved: boolean;
     onSource: (source: string) => void;
     onVerdict?: (verdict: Verdict) => void;
   }
-  let { id, seed, source: first, onSource, onVerdict }: Props = $props();
+  let { id, seed, source: saved, isSolved, onSource, onVerdict }: Props = $props();
 
   const exercise = untrack(() => EXERCISES[id]);
   const editor = import("./CodeEditor.svelte");
-  let source = $state(untrack(() => first) ?? exercise.starter);
+  const source = $derived(saved ?? exercise.starter);
   let checked = $state.raw<{ readonly source: string; readonly verdict: Verdict }>();
   let running = $state.raw<AbortController>();
   let progress = $state("");
@@ -49,8 +51,12 @@
   };
 
   function edit(next: string): void {
-    source = next;
-    onSource(next);
+    // The editor also reports another tab's change. Saving that could undo what has been typed there since.
+    if (next !== source) onSource(next);
+  }
+
+  function restore(): void {
+    if (confirm("Replace your code with the starting code?")) edit(exercise.starter);
   }
 
   async function run(): Promise<void> {
@@ -108,9 +114,7 @@
     <div class="row">
       <button class="primary" data-testid="exercise-check" onclick={run} bind:this={checkButton}>Check my code</button>
       {#if running !== undefined}<button onclick={cancel}>Cancel</button>{/if}
-      <button class="plain" disabled={source === exercise.starter} onclick={() => edit(exercise.starter)}>
-        Restore the starting code
-      </button>
+      <button class="plain" disabled={source === exercise.starter} onclick={restore}>Restore the starting code</button>
     </div>
     <div class="result" role="status" aria-busy={running !== undefined} bind:this={result}>
       {#if running !== undefined}
@@ -119,6 +123,8 @@
         <p class="card heed" data-testid="exercise-trouble">{trouble}</p>
       {:else if checked !== undefined}
         <VerdictCard {id} verdict={checked.verdict} isOutdated={checked.source !== source} />
+      {:else if isSolved}
+        <p class="card" data-testid="exercise-solved">✓ This code has passed the check.</p>
       {/if}
     </div>
   </div>

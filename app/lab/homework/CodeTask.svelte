@@ -14,14 +14,12 @@
   const { homework, student, task } = untrack(() => props);
 
   const drafts = new Drafts(homework, student);
-  const saved = drafts.get(task);
-  const first = saved !== undefined && "source" in saved.answer ? saved.answer.source : undefined;
-  let latest = first;
-  let isSolved = $state(saved?.isSolved === true);
+  const saved = $derived(drafts.get(task));
+  const latest = $derived(saved !== undefined && "source" in saved.answer ? saved.answer.source : undefined);
+  const isSolved = $derived(saved?.isSolved === true);
 
   function save(source: string | undefined, passed: boolean): void {
-    [latest, isSolved] = [source, passed];
-    if (source !== undefined) drafts.save({ task, answer: { source }, isSolved });
+    if (source !== undefined) drafts.save({ task, answer: { source }, isSolved: passed });
   }
 </script>
 
@@ -34,7 +32,8 @@
   <ExerciseWork
     id={exerciseOf(task)!}
     seed={seedOf(homework, student.number)}
-    source={first}
+    source={latest}
+    {isSolved}
     onSource={(source: string) => save(source, false)}
     onVerdict={({ outcome }) => save(latest, outcome === "passed")}
   />

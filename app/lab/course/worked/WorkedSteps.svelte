@@ -9,7 +9,7 @@
   import Steering from "../../exercises/story/Steering.svelte";
   import StoryView from "../../exercises/story/StoryView.svelte";
   import { EXERCISE_TITLES } from "../../exercises/titles.ts";
-  import { keepRounds } from "../../lessons/progress.ts";
+  import { keepRounds, keepSeen } from "../../lessons/progress.ts";
   import { fragmentOfPlace } from "../../place.ts";
   import { played, steered } from "./play.ts";
   import type { Recording } from "./recorded-node.ts";
@@ -33,6 +33,7 @@
   const steer = (request: SteerRequest) => Promise.resolve(steered(history, recording, request));
 
   async function show(at: number, all = predictions): Promise<void> {
+    if (all.length < predictions.length) void keepSeen(progressName(history), predictions.length);
     if (all !== predictions) void keepRounds(progressName(history), all);
     const isOtherQuestion = at !== index;
     [index, predictions] = [at, all];
