@@ -33,7 +33,7 @@ describe.each([
     await cluster.pass(5_000);
     await ada.put("findings", SENTENCE);
     const stored = async () => (await cluster.pass(30_000), (await ada.get("findings")).values.toSorted());
-    return { cluster, bob, live, shown, type, stored };
+    return { cluster, bob, live, shown, edit, type, stored };
   }
 
   test.each([20, 150, 1_000])("who types every %i ms while the link returns keeps the other text", async (pauseMs) => {
@@ -47,6 +47,14 @@ describe.each([
 
     await bob.bucket("form").put("findings", live.values!.toSorted().join(" "));
     expect(await stored()).toEqual([`${SENTENCE} ${"x".repeat(4 + keys)}`]);
+  });
+
+  test("who deletes the shown text keeps the other", async () => {
+    const { cluster, shown, edit, stored } = await divided();
+    cluster.heal();
+    const others = (await stored()).filter((text) => text !== shown.current);
+    await edit(undefined);
+    expect([others.length, await stored()]).toEqual([1, others]);
   });
 
   test("who types on after a pause keeps the text that the field does not show", async () => {

@@ -112,7 +112,8 @@ export function useLive<Value>(live: Live<Value>): Value {
  * The setter accepts a value, an updater function as for `update`, or undefined to delete the key. It re-renders
  * immediately, and returns a promise that resolves when the edit is saved. If the promise rejects, with the same errors
  * as `put`, the component reverts to the stored value. A value that is set while the state is "loading" never replaces
- * one that the user has not seen: the promise then rejects with a `NotReadyError`.
+ * one that the user has not seen: the promise then rejects with a `NotReadyError`. The setter replaces only the value
+ * that the hook has shown, so it does not end a conflict. The bucket's `put` does, once the page has read `values`.
  *
  * Throws like `useStore`, and an `InvalidArgumentError` if the bucket name or the key is not a string.
  *
