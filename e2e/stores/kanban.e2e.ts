@@ -202,6 +202,7 @@ test("a second tab is neither another person nor a safe place, and closing it ch
   // Light clients have no zone, so their tabs find each other in another way.
   const bob = await tabring.device("bob", { link: link.replace("&secret=", "&light&secret=") });
   await fillIn(await bob.newTab(), "Your name", "Bob");
+  for (const tab of bob.tabs) await expect(tab.getByLabel("Your name")).toHaveValue("Bob");
   await expect(columnOf(ada.page, "Also here").getByRole("listitem")).toHaveText(["Bob"]);
   for (const tab of bob.tabs) await expect(columnOf(tab, "Also here").getByRole("listitem")).toHaveText(["Ada"]);
 });

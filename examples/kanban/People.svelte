@@ -7,10 +7,12 @@
   const { store }: { store: Store } = $props();
   const here = untrack(() => presence(store, { name: "" }));
   const people = reactive(here.people);
-  // The name is stored under the device, so that it survives a reload and is the same in all of a browser's tabs.
+  // The name is stored under the device, so that it is the same in all of a browser's tabs.
   const names = untrack(() => store.bucket<string>("names"));
-  const name = reactive(names.live(here.device));
-  $effect(() => here.set({ name: name.current ?? "" }));
+  const stored = reactive(names.live());
+  // A light client's `device` can change just after it has opened, so it cannot be the key of a live value.
+  const name = $derived(stored.current.find(({ key }) => key === here.device)?.value ?? "");
+  $effect(() => here.set({ name }));
   onDestroy(() => here.leave());
 </script>
 
@@ -20,7 +22,7 @@
     aria-label="Your name"
     placeholder="Your name"
     maxlength="40"
-    value={name.current ?? ""}
+    value={name}
     onchange={(event) => names.put(here.device, event.currentTarget.value.trim())}
   />
   <ul aria-label="Also here">

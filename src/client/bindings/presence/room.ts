@@ -46,7 +46,10 @@ export interface Presence<State> {
    * Of a person's tabs, the entry is the one whose state has changed last.
    */
   readonly people: Live<readonly Present<State>[]>;
-  /** The `device` under which the other pages list this one. In `others`, it marks the user's own tabs. */
+  /**
+   * The `device` under which the other pages list this one. In `others`, it marks the user's own tabs. A light client's
+   * changes when an older tab of its browser answers, and ends with the browser's last tab, so do not keep a copy.
+   */
   readonly device: string;
   /**
    * Removes this page from the other pages' lists, and empties its own lists. Calling `leave` again has no effect.
