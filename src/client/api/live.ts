@@ -79,6 +79,11 @@ export interface Entry<Value> {
   readonly conflict: boolean;
   /** The values of all siblings, as `get` returns them. Present only with `conflict`, and not enumerable. */
   readonly values?: readonly Value[];
+  /**
+   * True if the value has outlived a concurrent delete, so that somebody believes the key to be gone. The key's next
+   * put or update ends that, even if it changes nothing.
+   */
+  readonly revived?: true;
   /** When the value expires, in milliseconds since 1970. Absent if it never expires. */
   readonly expiresAt?: number;
   /**

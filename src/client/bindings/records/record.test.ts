@@ -289,3 +289,26 @@ test.for(["put", "putMany"])("%s keeps a change that the store is shown while th
   await cards(0).put("tent", TENT);
   expect([await card(), conflictsOf(await card())]).toEqual([TENT, {}]);
 });
+
+test.each([0, 1])("a record that outlives a delete is marked in lists until its next write (editor %i)", async (i) => {
+  const { cluster, cards, apart } = await open();
+  const live = cards(2).live();
+  onTestFinished(live.subscribe(() => undefined));
+  const marks = async () => [live.current[0]?.revived, (await cards(1).list())[0]?.revived];
+  await cards(0).put("tent", TENT);
+  await cards(1).get("tent");
+  await apart(
+    () => cards(i).update("tent", set({ column: "done" })),
+    () => cards(1 - i).delete("tent"),
+  );
+  expect(await marks()).toEqual([true, true]);
+  await cards(1).update("tent", (same) => same!);
+  await cluster.pass(1_000);
+  expect(await marks()).toEqual([undefined, undefined]);
+
+  // A key that is written again after its delete has outlived nothing.
+  await cards(0).delete("tent");
+  await cards(1).put("tent", TENT);
+  await cluster.pass(1_000);
+  expect([live.current.length, ...(await marks())]).toEqual([1, undefined, undefined]);
+});

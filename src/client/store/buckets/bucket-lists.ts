@@ -27,12 +27,12 @@ import { formsOf, keyWithin } from "./key-forms.ts";
 import { ListedKeys, listOrder } from "./listed-keys.ts";
 import { SealError } from "./seal-error.ts";
 import type { Shown } from "./shown.ts";
-import { type VersionReader, hasGuestValue } from "./versions.ts";
+import { type VersionReader, hasGuestValue, hasRivalDelete } from "./versions.ts";
 import { WeakValues } from "./weak-values.ts";
 
 const LOAD_AGAIN_MS = 5_000;
 const NO_VALUES = Object.freeze([]);
-const ENTRY_FACTS = ["at", "conflict", "expiresAt", "author", "local"] as const;
+const ENTRY_FACTS = ["at", "conflict", "revived", "expiresAt", "author", "local"] as const;
 
 /** The values of a key's siblings. `reveal` notes that the page has got the hidden ones; see `SeenVersions.show`. */
 interface AllValues<Value> {
@@ -431,6 +431,7 @@ export class BucketLists<Value> {
       value,
       at,
       conflict: values.length > 1,
+      ...(hasRivalDelete(versions) && { revived: true }),
       ...expiring(expiresAt),
       ...(author !== undefined && { author }),
       ...(isLocal === true && { local: true }),

@@ -53,6 +53,13 @@ export function hasGuestValue(versions: readonly Version[]): boolean {
   return versions.some(({ author, value }) => author !== undefined && value !== null);
 }
 
+/** A value that has expired was not deleted by anybody, and a guess was made in the belief that the key has no value. */
+export function hasRivalDelete(versions: readonly (Version & { readonly expiresAt?: number })[]): boolean {
+  const isRival = (deleted: Version) =>
+    versions.some((one) => one.value !== null && guessedAt(one) <= guessedAt(deleted));
+  return versions.length > 1 && versions.some((one) => one.value === null && !one.expiresAt && isRival(one));
+}
+
 /** Omits tombstones. Replicas cannot merge a guess, or a guest's initial value, with an equal one, so readers do. */
 function distinctValues<One extends Version>(versions: readonly One[]): One[] {
   const live = versions.filter(({ value }) => value !== null);
