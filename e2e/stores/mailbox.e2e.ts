@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { type Device, type Tabring, expect, test } from "../../playwright/index.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
+// The text may add that another device can have more, if one crashes before it has told the server that it has not.
 const expectSafe = (device: Device) =>
-  expect.poll(() => device.evaluate((store) => store.safety.current.text)).toBe("Saved here and elsewhere.");
+  expect.poll(() => device.evaluate((store) => store.safety.current.state)).toBe("safe");
 
 test.describe("in the server's own cluster", () => {
   test.use({ tabringOptions: { staticFolder: join(TEST_PAGES, "writes"), mailbox: true } });
@@ -21,14 +22,14 @@ test.describe("in the server's own cluster", () => {
     const ada = await visit(tabring, "ada");
     await ada.page.evaluate(() => window.writes.prepare());
     await expectSafe(ada);
-    await ada.crash();
+    await ada.close();
     const bob = await visit(tabring, "bob");
     await bob.setOffline(true);
     await bob.page.evaluate(() => window.writes.startAll(0));
     await expect.poll(() => bob.evaluate((store) => store.safety.current.state)).toBe("device-only");
     await bob.setOffline(false);
     await expectSafe(bob);
-    await bob.close();
+    await bob.crash();
     await tabring.server.restart();
     const { page } = await visit(tabring, "carol");
     const expected = await page.evaluate(() => window.writes.expected());

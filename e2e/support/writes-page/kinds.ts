@@ -101,7 +101,9 @@ export function kindsOf(store: Store): Record<string, Kind> {
         await editor.flush();
       },
       async write() {
-        const text = (editor ??= open()).doc.getText();
+        // On another device than the one that has prepared it, text typed before the load could come before "Agenda".
+        editor ??= isOpen ? await open().whenSynced : open();
+        const text = editor.doc.getText();
         for (const letter of ": tea") {
           text.insert(text.length, letter);
           await new Promise((resolve) => setTimeout(resolve));
