@@ -9,7 +9,7 @@ const PREFIX = "Access change: ";
 
 const AccessChange = z.union([
   z.object({ kind: z.enum(["deletion", "password"]), user: z.string() }),
-  z.object({ kind: z.enum(["removal", "leaving"]), user: z.string(), group: z.string() }),
+  z.object({ kind: z.enum(["removal", "leaving", "new-link"]), user: z.string(), group: z.string() }),
 ]);
 export type AccessChange = z.infer<typeof AccessChange>;
 const Logged = AccessChange.and(z.object({ at: z.coerce.date() }));

@@ -8,8 +8,10 @@ import { type AppSetup, check, type ServerOptions, startServer, type TabringServ
 import { ZodError } from "zod";
 import { EXPENSES } from "../shared/data.ts";
 import { accountRoutes } from "./accounts.ts";
+import { correctionRoutes } from "./corrections.ts";
 import { isFull } from "./full-disk.ts";
 import { startGroups } from "./groups.ts";
+import { keepDeletingOldReceipts } from "./old-receipts.ts";
 import { Refusal } from "./refusal.ts";
 import { userData } from "./user-data.ts";
 
@@ -43,12 +45,14 @@ export async function startApp({ http, dataFolder, pages }: AppSetup, cluster?: 
     limits: { storedBytes: 200_000_000, bytesPerSecond: 1_000_000 },
   });
 
+  keepDeletingOldReceipts(store);
+
   const app = express();
   // Behind a proxy, the visitor's address and protocol come from the proxy's headers.
   app.set("trust proxy", Number(process.env["PROXIES"]) || false);
   app.use(server.monitoring, compression(), express.json({ limit: "2kb" }));
   const groups = startGroups(store);
-  app.use("/api", accountRoutes(store, userData(store, groups)), groups.routes);
+  app.use("/api", accountRoutes(store, userData(store, groups)), groups.routes, correctionRoutes(store, groups));
   app.use(pages ?? builtPages, answerError);
   http.on("request", app);
   return server;

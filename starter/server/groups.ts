@@ -5,6 +5,7 @@
  * has access who is not listed. Two servers can change a group at the same moment, so each checks again afterwards.
  */
 
+import { createHash } from "node:crypto";
 import { Router } from "express";
 import type { Bucket, Store } from "tabring";
 import { files } from "tabring/files";
@@ -34,8 +35,12 @@ export interface Groups {
   readonly routes: Router;
   readonly bucket: Bucket<Group>;
   leave(user: string, id: string): Promise<unknown>;
+  /** Whether the user is the group's first member, who may remove the others. */
+  isOwner(user: string, id: string): Promise<boolean>;
+  /** Replaces the group's invitation. */
+  renew(id: string): Promise<void>;
   /** After a restore. The backup may lack the group, or be older than the user's membership. */
-  repeatRemoval(user: string, id: string, endsInvitation: boolean): Promise<void>;
+  repeatRemoval(user: string, id: string): Promise<void>;
 }
 
 export function startGroups(store: Store): Groups {
@@ -63,6 +68,8 @@ export function startGroups(store: Store): Groups {
   }
 
   const hasAccess = async (user: string, id: string) => (await store.scopes(user)).includes(id);
+  const isOwner = async (user: string, id: string) =>
+    user === (await groups.get(id)).value?.members[0] && hasAccess(user, id);
   const isValid = async (invitation: string) => (await invitations.get(invitation)).value !== undefined;
 
   async function invite(id: string): Promise<string> {
@@ -81,9 +88,17 @@ export function startGroups(store: Store): Groups {
     throw new Refusal(409, "You have just been removed from this group.");
   }
 
-  route("/groups/create", z.object({ name: Name }), async (user, { name }) => {
-    const id = newToken();
-    return admit(user, id, { name, members: [], invitation: await invite(id), renewals: 0 });
+  // The page repeats its `attempt` after a lost reply. The id follows from it, so the group is created only once.
+  route("/groups/create", z.object({ name: Name, attempt: z.string().default(newToken) }), async (user, body) => {
+    const { name, attempt } = body;
+    const id = createHash("sha256")
+      .update(JSON.stringify([user, name, attempt]))
+      .digest("hex")
+      .slice(0, 32);
+    if (await hasAccess(user, id)) return id;
+    const { value: group } = await groups.get(id);
+    if (group?.members.some((member) => member !== user)) throw new Refusal(409, "You have left this group.");
+    return admit(user, id, group ?? { name, members: [], invitation: await invite(id), renewals: 0 });
   });
 
   route("/groups/join", z.object({ id: Id, invitation: Id }), async (user, { id, invitation }) => {
@@ -95,21 +110,39 @@ export function startGroups(store: Store): Groups {
     return admit(user, id, group);
   });
 
+  route("/groups/new-link", z.object({ id: Id }), async (user, { id }) => {
+    if (!(await isOwner(user, id))) throw new Refusal(403, "Only the first member can replace the link.");
+    logChange({ kind: "new-link", user, group: id });
+    await renew(id);
+    return id;
+  });
+
+  async function renew(id: string): Promise<void> {
+    const { value: group } = await groups.get(id);
+    if (group === undefined) return;
+    await ensureDeleted(invitations, group.invitation);
+    await groups.put(id, await withNewLink(id, group));
+  }
+
+  async function withNewLink(id: string, group: Group): Promise<Group> {
+    return { ...group, invitation: await invite(id), renewals: (group.renewals ?? 0) + 1 };
+  }
+
   route("/groups/remove", z.object({ id: Id, member: z.string() }), remove);
 
   async function remove(user: string, { id, member }: { id: string; member: string }): Promise<string> {
     const { value: group } = await groups.get(id);
-    const isAllowed = user === member || (user === group?.members[0] && (await hasAccess(user, id)));
+    const isAllowed = user === member || (await isOwner(user, id));
     if (!group?.members.includes(member) || !isAllowed) throw new Refusal(403, "You cannot remove this member.");
     logChange({ kind: user === member ? "leaving" : "removal", user: member, group: id });
-    await takeOut(member, id, group, user !== member);
+    await takeOut(member, id, group);
     return id;
   }
 
-  async function takeOut(member: string, id: string, group: Group, endsInvitation: boolean): Promise<void> {
+  async function takeOut(member: string, id: string, group: Group): Promise<void> {
     await store.removeScopes(member, [id]);
-    // A removed member knows the invitation, and could return with it.
-    if (endsInvitation || group.members.length === 1) await ensureDeleted(invitations, group.invitation);
+    // A former member knows the invitation, and could return with it.
+    await ensureDeleted(invitations, group.invitation);
     await unlist(member, id, group).catch((error: unknown) => {
       if (!isFull(error)) throw error;
       unlistLater(member, id);
@@ -121,7 +154,7 @@ export function startGroups(store: Store): Groups {
     const members = group.members.filter((other) => other !== member);
     if (members.length === 0) await deleteGroup(id);
     else if (await isValid(group.invitation)) await groups.put(id, { ...group, members });
-    else await groups.put(id, { ...group, members, invitation: await invite(id), renewals: (group.renewals ?? 0) + 1 });
+    else await groups.put(id, await withNewLink(id, { ...group, members }));
     await store.removeScopes(member, [id]);
     await settle(id);
   }
@@ -152,9 +185,11 @@ export function startGroups(store: Store): Groups {
     routes,
     bucket: groups,
     leave: (user, id) => inTurn(() => remove(user, { id, member: user })),
-    async repeatRemoval(user, id, endsInvitation) {
+    isOwner,
+    renew,
+    async repeatRemoval(user, id) {
       const { value: group } = await groups.get(id);
-      if (group !== undefined) await takeOut(user, id, group, endsInvitation);
+      if (group !== undefined) await takeOut(user, id, group);
     },
   };
 }

@@ -13,7 +13,7 @@ export async function repeatChanges(store: Store, changes: readonly AccessChange
   for (const change of changes) {
     const { user } = change;
     if ("group" in change) {
-      await groups.repeatRemoval(user, change.group, change.kind === "removal");
+      await (change.kind === "new-link" ? groups.renew(change.group) : groups.repeatRemoval(user, change.group));
       continue;
     }
     const { account } = (await readAccount(store, nameOf(user))) ?? {};

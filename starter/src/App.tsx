@@ -36,7 +36,7 @@ export function App() {
             <h1>Expenses</h1>
             <SignOut user={account.user} />
           </header>
-          <Status>
+          <Status user={account.user}>
             <Groups user={account.user}>
               <Settings user={account.user} onEnded={setNotice} />
             </Groups>

@@ -17,6 +17,7 @@ export interface Draft extends Pick<Expense, "title" | "cents"> {
 interface Props {
   readonly action: string;
   readonly initial?: Expense;
+  readonly hasReceipt?: boolean;
   readonly onSave: (draft: Draft) => void;
 }
 
@@ -27,12 +28,12 @@ function checking(schema: z.ZodType, read: (typed: string) => unknown, advice: s
 const checkTitle = checking(Expense.shape.title, String, "Enter 1 to 100 characters.");
 const checkAmount = checking(Expense.shape.cents, centsOf, "Enter 0.01 to 1000000, written as 1250.50 or 1250,50.");
 
-export function ExpenseForm({ action, initial, onSave }: Props) {
+export function ExpenseForm({ action, initial, hasReceipt = true, onSave }: Props) {
   const { run, isBusy } = useAction();
 
   function onSubmit(event: SubmitEvent<HTMLFormElement>) {
-    const { title, amount, receipt } = fieldsOf<{ title: string; amount: string; receipt: File }>(event);
-    onSave({ title, cents: centsOf(amount), receipt: receipt.name === "" ? undefined : receipt });
+    const { title, amount, receipt } = fieldsOf<{ title: string; amount: string; receipt?: File }>(event);
+    onSave({ title, cents: centsOf(amount), receipt: receipt?.name ? receipt : undefined });
     // The list shows the change at once, so the form does not wait for the server.
     event.currentTarget.reset();
   }
@@ -54,9 +55,11 @@ export function ExpenseForm({ action, initial, onSave }: Props) {
       <label>
         Amount <input name="amount" defaultValue={amount} inputMode="decimal" onChange={checkAmount} required />
       </label>
-      <label>
-        Receipt <input name="receipt" type="file" accept={RECEIPT_TYPES.join()} onChange={checkReceipt} />
-      </label>
+      {hasReceipt && (
+        <label>
+          Receipt <input name="receipt" type="file" accept={RECEIPT_TYPES.join()} onChange={checkReceipt} />
+        </label>
+      )}
       <button className="primary" disabled={isBusy}>
         {action}
       </button>

@@ -1,40 +1,42 @@
-/** One expense. Its payer can edit it, and choose between values that two devices wrote without seeing each other. */
+/** One expense, with what two devices did to it without seeing each other. */
 
 import { useState } from "react";
-import { conflictsOf, edited, resolving } from "tabring/crdt";
+import type { Entry } from "tabring";
+import { conflictsOf } from "tabring/crdt";
 import { type FileInfo, files } from "tabring/files";
-import { useBucket, useStore } from "tabring/react";
-import { EXPENSES, type Expense, nameOf } from "../shared/data.ts";
+import { useStore } from "tabring/react";
+import { type Expense, nameOf } from "../shared/data.ts";
+import { type Right, useExpenseWrites } from "./expense-writes.ts";
 import { type Draft, ExpenseForm } from "./ExpenseForm.tsx";
 import { describe, money } from "./money.ts";
 import { Receipt } from "./Receipt.tsx";
+import { ReceiptChoice } from "./ReceiptChoice.tsx";
 import { useWatch } from "./Status.tsx";
 
 interface Props {
-  readonly expense: Expense;
+  readonly entry: Entry<Expense>;
   readonly receipt: FileInfo | undefined;
-  readonly isOwn: boolean;
+  readonly right: Right;
 }
 
-export function ExpenseRow({ expense, receipt, isOwn }: Props) {
+export function ExpenseRow({ entry: { value: expense, revived }, receipt, right }: Props) {
   const { id } = expense;
   const payer = nameOf(expense.payer);
-  const expenses = useBucket("expenses", EXPENSES);
+  const writes = useExpenseWrites(expense, right);
   const receipts = files(useStore(), "receipts");
   const watch = useWatch();
   // The expense as it was when the row was opened, or undefined while the row is closed.
   const [shown, setShown] = useState<Expense>();
 
   function save({ receipt: file, ...fields }: Draft) {
-    // This writes only the fields that the user has changed, so it does not undo what another device did meanwhile.
-    watch(describe(fields), expenses.update(id, edited(shown!, { ...shown!, ...fields })));
+    // The expense is written even if only its receipt is new, so that it survives a concurrent deletion.
+    watch(describe(fields), writes.edit(shown!, fields));
     watch(`The receipt of ${fields.title}`, file && receipts.put(id, file));
     setShown(undefined);
   }
 
   function remove() {
-    if (!confirm(`Delete ${expense.title}?`)) return;
-    watch(`The deletion of ${expense.title}`, Promise.all([expenses.delete(id), receipt && receipts.delete(id)]));
+    if (confirm(`Delete ${expense.title}?`)) watch(`The deletion of ${expense.title}`, writes.remove());
   }
 
   const { title: titles = [], cents: amounts = [] } = conflictsOf(expense);
@@ -42,6 +44,7 @@ export function ExpenseRow({ expense, receipt, isOwn }: Props) {
     ...titles.map((title) => ({ label: title, fields: { title } })),
     ...amounts.map((cents) => ({ label: money(cents), fields: { cents } })),
   ];
+  const ask = (question: string) => (right === "read" ? "You cannot choose for somebody else." : question);
 
   return (
     <li className="card">
@@ -51,20 +54,31 @@ export function ExpenseRow({ expense, receipt, isOwn }: Props) {
         </span>{" "}
         <strong>{money(expense.cents)}</strong>
       </button>
+      {revived && (
+        <fieldset className="row" disabled={right === "read"}>
+          <legend>Deleted on one device and changed on another, so it still counts. {ask("Keep it?")}</legend>
+          <button onClick={() => watch(describe(expense), writes.choose({}))}>Keep</button>
+          <button onClick={remove}>Delete again</button>
+        </fieldset>
+      )}
       {choices.length > 0 && (
-        <fieldset className="row" disabled={!isOwn}>
-          <legend>Changed on two devices. {isOwn ? "Which is right?" : `${payer} has to choose.`}</legend>
+        <fieldset className="row" disabled={right === "read"}>
+          <legend>Changed on two devices. {ask("Which is right?")}</legend>
           {choices.map(({ label, fields }, i) => (
-            <button key={i} onClick={() => watch(label, expenses.update(id, resolving(expense, fields)))}>
+            <button key={i} onClick={() => watch(label, writes.choose(fields))}>
               {label}
             </button>
           ))}
         </fieldset>
       )}
-      {shown && (receipt ? <Receipt key={receipt.version} name={id} /> : <small>There is no receipt.</small>)}
-      {shown && isOwn && (
+      {receipt?.conflict ? (
+        <ReceiptChoice receipt={receipt} title={expense.title} isOwn={right === "own"} />
+      ) : (
+        shown && (receipt ? <Receipt key={receipt.version} name={id} /> : <small>There is no receipt.</small>)
+      )}
+      {shown && right !== "read" && (
         <>
-          <ExpenseForm action="Save" initial={shown} onSave={save} />
+          <ExpenseForm action="Save" initial={shown} hasReceipt={right === "own"} onSave={save} />
           <button onClick={remove}>Delete</button>
         </>
       )}

@@ -6,6 +6,8 @@ import { files } from "tabring/files";
 import { useBucket, useLive, useStore } from "tabring/react";
 import { tabringCollectionOptions } from "tabring/tanstack-db";
 import { EXPENSES, nameOf } from "../shared/data.ts";
+import { randomId } from "./action.tsx";
+import type { Right } from "./expense-writes.ts";
 import { type Draft, ExpenseForm } from "./ExpenseForm.tsx";
 import { ExpenseRow } from "./ExpenseRow.tsx";
 import { describe, money } from "./money.ts";
@@ -51,12 +53,18 @@ export default function Expenses({
   const { state, unreadable } = useLive(collection.utils.status);
 
   const expenses = useBucket("expenses", EXPENSES);
+  // Unlike a query's rows, the bucket's entries have the history that edits and conflicts need.
+  const entries = useLive(expenses.live({ prefix }));
+  const entryOf = new Map(entries.map((entry) => [entry.key, entry]));
+  // The expenses of former members stay in the total.
+  const payers = new Set([...members, ...entries.map(({ value }) => value.payer), payer]);
+  const rightTo = (whose: string): Right =>
+    whose === user ? "own" : user === members[0] && !members.includes(whose) ? "correct" : "read";
   const receipts = useLive(files(store, "receipts").live({ prefix }));
   const watch = useWatch();
 
   function add({ receipt, ...fields }: Draft) {
-    // Pages on plain HTTP have no `crypto.randomUUID`.
-    const id = `${prefix}${store.status.person}/${crypto.getRandomValues(new BigUint64Array(1)).join()}`;
+    const id = `${prefix}${store.status.person}/${randomId()}`;
     watch(describe(fields), expenses.put(id, { id, ...fields, payer: user, at: Date.now() }));
     watch(`The receipt of ${fields.title}`, receipt && files(store, "receipts").put(id, receipt));
   }
@@ -69,7 +77,7 @@ export default function Expenses({
       <div className="row">
         <select aria-label="Paid by" value={payer} onChange={(event) => setPayer(event.target.value)}>
           <option value="">All payers</option>
-          {[...new Set([...members, payer])].filter(Boolean).map((member) => (
+          {[...payers].filter(Boolean).map((member) => (
             <option key={member} value={member}>
               {nameOf(member)}
             </option>
@@ -81,10 +89,9 @@ export default function Expenses({
       {unreadable.length > 0 && <p role="alert">This version cannot read {unreadable.length} of the expenses.</p>}
       <ul aria-label="Expenses">
         {rows.map(({ id }) => {
-          // Unlike a query's row, the stored value has the history that edits and conflicts need.
-          const expense = collection.utils.entry(id)?.value;
+          const entry = entryOf.get(id);
           const receipt = receipts.find(({ name }) => name === id);
-          return expense && <ExpenseRow key={id} expense={expense} receipt={receipt} isOwn={expense.payer === user} />;
+          return entry && <ExpenseRow key={id} entry={entry} receipt={receipt} right={rightTo(entry.value.payer)} />;
         })}
       </ul>
     </>

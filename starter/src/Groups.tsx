@@ -1,11 +1,11 @@
-/** Chooses, creates and joins groups. The address names the open group as `#id`; an invitation is `#id.code`. */
+/** Lists the groups, or shows one. The address names the open group as `#id`; an invitation is `#id.code`. */
 
-import { lazy, type ReactNode, type SubmitEvent, Suspense, useSyncExternalStore } from "react";
+import { lazy, type ReactNode, Suspense, useSyncExternalStore } from "react";
 import { useStatus, useValue } from "tabring/react";
 import type { Group } from "../shared/data.ts";
-import { fieldsOf, useAction } from "./action.tsx";
+import { Invitation, NewGroup } from "./Joining.tsx";
+import { LostGroups } from "./LostGroups.tsx";
 import { Members } from "./Members.tsx";
-import { post } from "./session.ts";
 
 // TanStack DB is large, and the first pages do not need it.
 const Expenses = lazy(() => import("./Expenses.tsx"));
@@ -20,43 +20,25 @@ export function Groups({ user, children }: { user: string; children: ReactNode }
   // The user's scopes are the ids of their groups. They are live, and the device remembers them.
   const ids = useStatus().guest?.scopes ?? [];
   const [wanted = "", invitation] = useSyncExternalStore(onHashChange, () => location.hash.slice(1)).split(".");
-  const open = ids.includes(wanted) ? wanted : undefined;
-  const { run, isBusy, alert } = useAction();
-  const enter = (path: string, body: object) =>
-    run(() => post<{ id: string }>(path, body).then(({ id }) => (location.hash = id)));
-
-  function create(event: SubmitEvent<HTMLFormElement>) {
-    enter("groups/create", fieldsOf(event));
-  }
-
-  if (open !== undefined) return <OpenGroup key={open} id={open} user={user} />;
   return (
     <>
-      {invitation && (
-        <section className="card row">
-          <span>You are invited to a group.</span>
-          <button
-            className="primary"
-            disabled={isBusy}
-            onClick={() => enter("groups/join", { id: wanted, invitation })}
-          >
-            Join
-          </button>
-        </section>
+      <LostGroups ids={ids} />
+      {ids.includes(wanted) ? (
+        <OpenGroup key={wanted} id={wanted} user={user} />
+      ) : (
+        <>
+          {invitation && <Invitation key={invitation} id={wanted} invitation={invitation} />}
+          <h2>Your groups</h2>
+          {ids.length === 0 && <p>Create a group, or open an invitation.</p>}
+          <ul aria-label="Groups">
+            {ids.map((id) => (
+              <GroupLink key={id} id={id} />
+            ))}
+          </ul>
+          <NewGroup />
+          {children}
+        </>
       )}
-      {alert}
-      <h2>Your groups</h2>
-      {ids.length === 0 && <p>Create a group, or open an invitation.</p>}
-      <ul aria-label="Groups">
-        {ids.map((id) => (
-          <GroupLink key={id} id={id} />
-        ))}
-      </ul>
-      <form className="row" onSubmit={create}>
-        <input name="name" aria-label="New group" placeholder="New group" required />
-        <button disabled={isBusy}>Create</button>
-      </form>
-      {children}
     </>
   );
 }
@@ -81,7 +63,7 @@ function OpenGroup({ id, user }: { id: string; user: string }) {
       <Suspense>
         <Expenses group={id} members={group?.members ?? []} user={user} />
       </Suspense>
-      {group && <Members id={id} group={group} user={user} />}
+      {group && <Members key={group.invitation} id={id} group={group} user={user} />}
     </>
   );
 }

@@ -2,14 +2,20 @@ import { type Group, nameOf } from "../shared/data.ts";
 import { useAction } from "./action.tsx";
 import { post } from "./session.ts";
 
+const NEW_LINK = "The present invitation link will stop working.";
+
 export function Members({ id, group, user }: { id: string; group: Group; user: string }) {
   const { run, isBusy, alert } = useAction();
 
   function remove(member: string) {
-    const question =
-      member === user ? `Leave ${group.name}?` : `Remove ${nameOf(member)}? The invitation link will change.`;
-    const warning = group.members.length === 1 ? " You are its last member, so its expenses will be deleted." : "";
-    if (confirm(question + warning)) run(() => post("groups/remove", { id, member }));
+    const question = member === user ? `Leave ${group.name}?` : `Remove ${nameOf(member)}?`;
+    const isLast = group.members.length === 1;
+    const warning = isLast ? "You are its last member, so its expenses will be deleted." : NEW_LINK;
+    if (confirm(`${question} ${warning}`)) run(() => post("groups/remove", { id, member }));
+  }
+
+  function replaceLink() {
+    if (confirm(`Replace the link? ${NEW_LINK}`)) run(() => post("groups/new-link", { id }));
   }
 
   return (
@@ -32,6 +38,11 @@ export function Members({ id, group, user }: { id: string; group: Group; user: s
         Invitation link
         <input readOnly value={`${location.origin}/#${id}.${group.invitation}`} onFocus={(e) => e.target.select()} />
       </label>
+      {user === group.members[0] && (
+        <button disabled={isBusy} onClick={replaceLink}>
+          Replace the link
+        </button>
+      )}
     </section>
   );
 }

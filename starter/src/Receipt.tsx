@@ -18,7 +18,7 @@ export async function isReceipt(file: File): Promise<boolean> {
   return image !== undefined;
 }
 
-export function Receipt({ name }: { name: string }) {
+export function Receipt({ name, version }: { name: string; version?: string }) {
   const store = useStore();
   const isOnline = useStatus().guest?.connection === "online";
   const [file, setFile] = useState<File>();
@@ -30,13 +30,13 @@ export function Receipt({ name }: { name: string }) {
     if (file) return undefined;
     const abort = new AbortController();
     files(store, "receipts")
-      .get(name, { signal: abort.signal })
+      .get(name, { signal: abort.signal, ...(version && { version }) })
       .then(async (got) => (got && (await isReceipt(got)) ? setFile(got) : setNote("This is not a receipt.")))
       .catch((error: Error) => {
         if (!abort.signal.aborted) setNote(isOnline ? messageOf(error) : "The receipt is not on this device yet.");
       });
     return () => abort.abort();
-  }, [store, name, isOnline, file]);
+  }, [store, name, version, isOnline, file]);
 
   useEffect(() => {
     if (!file) return undefined;

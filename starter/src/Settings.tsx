@@ -27,7 +27,7 @@ export function Settings(props: Props) {
 }
 
 function ChangePassword({ user, onEnded }: Props) {
-  const { run, isBusy, alert } = useAction();
+  const { run, isBusy, clear, alert } = useAction();
 
   function onSubmit(event: SubmitEvent<HTMLFormElement>) {
     const { repeated, ...passwords } = fieldsOf<Record<"password" | "newPassword" | "repeated", string>>(event);
@@ -39,7 +39,7 @@ function ChangePassword({ user, onEnded }: Props) {
   }
 
   return (
-    <form className="card" onSubmit={onSubmit}>
+    <form className="card" onSubmit={onSubmit} onInput={clear}>
       <label>
         Current password <input name="password" type="password" autoComplete="current-password" required />
       </label>
@@ -57,7 +57,7 @@ function ChangePassword({ user, onEnded }: Props) {
 
 function DeleteAccount({ user, onEnded }: Props) {
   const store = useStore();
-  const { run, isBusy, alert } = useAction();
+  const { run, isBusy, clear, alert } = useAction();
   const [preview, setPreview] = useState<DeletionPreview & { password: string }>();
 
   function onSubmit(event: SubmitEvent<HTMLFormElement>) {
@@ -81,7 +81,7 @@ function DeleteAccount({ user, onEnded }: Props) {
 
   if (preview === undefined)
     return (
-      <form className="card" onSubmit={onSubmit}>
+      <form className="card" onSubmit={onSubmit} onInput={clear}>
         <label>
           Your password <input name="password" type="password" autoComplete="current-password" required />
         </label>

@@ -4,7 +4,7 @@ import { LeftData } from "./LeftData.tsx";
 import { post } from "./session.ts";
 
 export function SignIn({ notice, onSignedIn }: { notice: string | undefined; onSignedIn: () => void }) {
-  const { run, isBusy, alert } = useAction();
+  const { run, isBusy, clear, alert } = useAction();
 
   function onSubmit(event: SubmitEvent<HTMLFormElement>) {
     const { route, ...credentials } = fieldsOf<{ route: string; name: string; password: string }>(event);
@@ -15,7 +15,7 @@ export function SignIn({ notice, onSignedIn }: { notice: string | undefined; onS
     <main>
       <h1>Expenses</h1>
       <p role="status">{notice ?? "Keep track of what your group spends, also without a connection."}</p>
-      <form className="card" onSubmit={onSubmit}>
+      <form className="card" onSubmit={onSubmit} onInput={clear}>
         <label>
           Name <input name="name" autoComplete="username" autoCapitalize="none" required />
         </label>

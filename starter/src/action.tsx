@@ -15,8 +15,12 @@ export function useAction() {
       .catch((error: Error) => setProblem(messageOf(error)))
       .finally(() => setBusy(false));
   };
-  return { run, isBusy, alert: problem && <p role="alert">{problem}</p> };
+  // Call `clear` when the failure no longer applies, as when the user changes the form.
+  return { run, isBusy, clear: () => setProblem(undefined), alert: problem && <p role="alert">{problem}</p> };
 }
+
+/** Pages on plain HTTP have no `crypto.randomUUID`. */
+export const randomId = (): string => crypto.getRandomValues(new BigUint64Array(1)).join();
 
 /** Keeps the browser from sending the form, and returns its fields together with the button that was pressed. */
 export function fieldsOf<Fields>(event: SubmitEvent<HTMLFormElement>): Fields {

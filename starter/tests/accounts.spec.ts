@@ -78,8 +78,11 @@ test("a new password ends all sessions, and an unsent expense waits for the next
   await expect(laptop.page.getByText("Your password has been changed.")).toBeVisible();
 
   await phone.setOffline(false);
+  await expect(phone.page.getByText("The session has ended, and some changes have not been sent.")).toBeVisible();
   await sendCredentials(phone, "Sign in", "ada");
   await expect(phone.page.getByRole("alert")).toHaveText("Wrong name or password.");
+  await type(phone.page, "Password", "a new");
+  await expect(phone.page.getByRole("alert")).toBeHidden();
   for (const device of [phone, laptop]) await sendCredentials(device, "Sign in", "ada", "a new one");
   await laptop.page.getByRole("link", { name: "Trip" }).click();
   await expect(items(laptop, "Expenses")).toHaveText(["Tent ada €100.00"]);

@@ -35,7 +35,7 @@ test("a deleted account leaves only its amounts, and its name goes to a new pers
 
   await sendCredentials(ada, "Create account", "ada");
   await expectSaved(ada);
-  await join(ada, invitation);
+  await join(ada, await bob.page.getByLabel("Invitation link").inputValue());
   await toggle(ada, "a deleted account");
   await expect(items(ada, "Expenses").getByRole("button")).toHaveCount(2);
   expect([...ada.errors, ...bob.errors]).toEqual([]);

@@ -45,7 +45,7 @@ test("a group shares expenses and receipts, until a member is removed", async ({
     await press(ada, "Remove");
     await expect(items(ada, "Members")).toHaveCount(1);
     await bob.setOffline(false);
-    await expect(bob.page.getByText("Create a group, or open an invitation.")).toBeVisible();
+    await expect(bob.page.getByText("You are no longer a member of Trip.")).toBeVisible();
     await expect(bob.page.getByText("Cheese (€7.00) was not saved.")).toBeVisible();
     // The card has the only copy of the expense, so it outlasts a reload and a slip of the finger.
     const asked = await bob.page.evaluate(() => {
@@ -60,7 +60,9 @@ test("a group shares expenses and receipts, until a member is removed", async ({
     await join(bob, invitation);
     await expect(bob.page.getByRole("alert")).toContainText("This invitation has ended");
 
-    await join(bob, await ada.page.getByLabel("Invitation link").inputValue());
+    await bob.page.goto(await ada.page.getByLabel("Invitation link").inputValue());
+    await expect(bob.page.getByRole("alert")).toBeHidden();
+    await press(bob, "Join");
     await expect(items(bob, "Members")).toHaveCount(2);
     await press(bob, "Try again");
     await expect(ada.page.getByTestId("total")).toHaveText("Total €131.10");
@@ -103,7 +105,9 @@ test("offline edits survive a reload, merge by field, and show their conflicts",
   await phone.setOffline(false);
   for (const { page } of [laptop, phone])
     await expect(page.getByRole("group", { name: "two devices" }).getByRole("button")).toHaveText(["€12.00", "€11.00"]);
+  await expect(phone.page.getByRole("alert")).toContainText("Another device has also changed Map.");
   await press(laptop, "€11.00");
+  await expect(phone.page.getByRole("alert")).toBeHidden();
   await expect(items(phone, "Expenses")).toHaveText(["Map ada €11.00", "Big tent ada €150.00"]);
 
   // Saving a form does not undo what another device did while it was open.

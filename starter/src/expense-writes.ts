@@ -1,0 +1,38 @@
+/** The ways to change an expense. A payer writes to the store, also offline. A correction goes through the server. */
+
+import { edited, resolving } from "tabring/crdt";
+import { useBucket } from "tabring/react";
+import { EXPENSES, type Expense } from "../shared/data.ts";
+import { post } from "./session.ts";
+
+type Fields = Partial<Pick<Expense, "title" | "cents">>;
+
+/** The payer may change all of an expense. The group's first member may correct that of a former member. */
+export type Right = "own" | "correct" | "read";
+
+export interface ExpenseWrites {
+  /** Writes only the fields that differ from `shown`, so it does not undo what another device did meanwhile. */
+  edit(shown: Expense, fields: Required<Fields>): Promise<unknown>;
+  /** Ends the conflicts of these fields, and that with a deletion. */
+  choose(fields: Fields): Promise<unknown>;
+  /** The receipt stays for a while, in case the expense returns; see `server/old-receipts.ts`. */
+  remove(): Promise<unknown>;
+}
+
+export function useExpenseWrites(expense: Expense, right: Right): ExpenseWrites {
+  const { id } = expense;
+  const expenses = useBucket("expenses", EXPENSES);
+  if (right === "own")
+    return {
+      edit: (shown, fields) => expenses.update(id, edited(shown, { ...shown, ...fields })),
+      choose: (fields) => expenses.update(id, resolving(expense, fields)),
+      remove: () => expenses.delete(id),
+    };
+  const correct = (fields: Fields | null) => post("expenses/correct", { id, fields });
+  return {
+    edit: (shown, { title, cents }) =>
+      correct({ ...(title !== shown.title && { title }), ...(cents !== shown.cents && { cents }) }),
+    choose: correct,
+    remove: () => correct(null),
+  };
+}
