@@ -1,7 +1,7 @@
 /** Shared by the example pages: styles, key generation, error display, and the footer with the invite. */
 
 import { generate } from "lean-qr";
-import { inviteLink, type Store } from "tabring";
+import { inviteLink, QuorumError, type Store } from "tabring";
 import "./style.css";
 
 /** A unique key that sorts by time. Pages on plain http have no `crypto.randomUUID`. */
@@ -25,9 +25,12 @@ export function showFooter(store: Store): () => void {
   return store.on("status", showState);
 }
 
-/** Tabring's errors say what happened and what to do, so the page shows them verbatim until the next click. */
+/** Shows an error until the next click. The message of a refusal or a missed quorum is for developers, not users. */
 export function showError(error: unknown): void {
-  document.querySelector("[role=alert]")!.textContent = error instanceof Error ? error.message : String(error);
+  const { userMessage, message = String(error) } = Object(error) as { userMessage?: string; message?: string };
+  const unconfirmed = "The connection broke, so this may not have been saved. Check it, and try again.";
+  document.querySelector("[role=alert]")!.textContent =
+    userMessage ?? (error instanceof QuorumError ? unconfirmed : message);
 }
 
 // This file is also imported during server-side rendering, where there is no document.

@@ -1,6 +1,7 @@
 /** Runs four of the examples, each on a laptop and on a phone that connects over plain HTTP. */
 
 import { expect, type Page } from "@playwright/test";
+import { FULL } from "../support/full.ts";
 import { expectOnline, test } from "./fixtures.ts";
 
 const press = (page: Page, name: string) => page.getByRole("button", { name }).click();
@@ -79,6 +80,16 @@ test("form: typing on erases no colleague's text, and the choice stays until it 
   await bob.getByLabel("Findings").pressSequentially(" sticks.");
   await expect(ada.getByRole("button", { name: "The door sticks." })).toBeVisible();
   await bob.reload();
+  await bob.getByRole("button", { name: "Keep all" }).waitFor();
+  for (const [page, width] of FULL
+    ? ([
+        [ada, 1280],
+        [bob, 390],
+      ] as const)
+    : []) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.screenshot({ path: `test-results/shop/form-${width}.png` });
+  }
   await press(bob, "Keep all");
   for (const page of [ada, bob]) {
     await expect(page.getByLabel("Findings")).toHaveValue(/^(The roof leaks\.\n?|The door sticks\.\n?){2}$/);
@@ -86,13 +97,27 @@ test("form: typing on erases no colleague's text, and the choice stays until it 
   }
 });
 
-test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ open }) => {
+test("todo: two devices go on over a direct WebRTC link while the server is stopped", async ({ tabring, open }) => {
+  const devices = [await open("laptop", "todo/"), await open("desktop", "todo/")];
+  await tabring.online();
+  for (const device of devices)
+    await expect.poll(() => device.evaluate((store) => store.nodes().map(({ link }) => link))).toContain("webrtc");
+  await tabring.server.stop();
+  for (const [i, { page }] of devices.entries()) {
+    await page.getByLabel("New item").fill(`item ${i}`);
+    await press(page, "Add");
+    for (const device of devices) await expect(device.page.getByRole("listitem")).toHaveCount(i + 1);
+  }
+});
+
+test("quiz: each pupil has one vote, also through an outage, and claps add up", async ({ tabring, open }) => {
   const laptop = await open("laptop", "quiz/");
   const teacher = laptop.page;
   await teacher.getByText("I am the teacher").click();
   await expect(teacher.getByText("Next question")).toBeVisible();
   const link = (await teacher.getByText("Open another tab").getAttribute("href"))!;
-  const [ada, bob] = [(await open("phone", link)).page, (await open("tablet", link)).page];
+  const phone = await open("phone", link);
+  const [ada, bob] = [phone.page, (await open("tablet", link)).page];
   await Promise.all([press(ada, "Jupiter"), press(bob, "Mars")]);
   await expect(teacher.getByRole("listitem")).toHaveText(["Mars: 1", "Jupiter: 1", "Saturn: 0"]);
   const again = await bob.context().newPage();
@@ -103,7 +128,14 @@ test("quiz: each pupil has one vote, and simultaneous claps add up", async ({ op
   await Promise.all([ada, bob, teacher].map((page) => page.getByText("Applause").dblclick()));
   for (const page of [ada, bob, teacher]) await expect(page.locator("output")).toHaveText("6");
   await press(teacher, "Next question");
+  await ada.getByRole("button", { name: "Three" }).waitFor();
+  await tabring.partition([phone]);
   await press(ada, "Three");
+  await ada.getByText("Applause").click();
+  await expect.poll(() => phone.evaluate((store) => store.unspread.current)).toBe(2);
+  await tabring.heal();
   await expect(teacher.getByRole("listitem")).toHaveText(["One: 0", "Two: 0", "Three: 1"]);
+  await expect(teacher.locator("output")).toHaveText("7");
+  await expect(ada.getByRole("alert")).toBeHidden();
   await expectOnline(laptop, 2);
 });

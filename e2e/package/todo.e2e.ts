@@ -60,7 +60,7 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
     }
     await expectItems(all, [...texts, "a mistake"]);
     await phone.getByLabel("milk").click();
-    await phone.getByLabel("Delete").last().click();
+    await phone.getByLabel("Delete", { exact: true }).last().click();
     await expectItems(all, texts);
     for (const page of all) await expect(page.getByLabel("milk")).toBeChecked();
   });
@@ -104,20 +104,34 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
     await expect.poll(() => desktop.evaluate((store) => store.unspread.current)).toBe(0);
   });
 
-  await test.step("a user is told when a delete has hidden the change that she made before a reload", async () => {
-    await add(ada, "eggs");
-    await expectItems(all, [...texts, "eggs"]);
+  await test.step("items that were ticked and deleted at the same time are marked until somebody chooses", async () => {
+    const both = [...texts, "eggs", "jam"];
+    for (const text of ["eggs", "jam"]) await add(ada, text);
+    await expectItems(all, both);
     await tabring.partition([desktop]);
     await cy.getByLabel("eggs").click();
     await expect.poll(() => desktop.evaluate((store) => store.unspread.current)).toBe(1);
     await cy.reload();
-    await expect(cy.getByLabel("eggs")).toBeChecked();
-    await ada.getByLabel("Delete").last().click();
-    await expectItems([ada, bob, phone], texts);
+    await cy.getByLabel("jam").click();
+    for (const left of [both.slice(0, -1), texts]) {
+      await ada.getByLabel("Delete", { exact: true }).last().click();
+      await expectItems([ada, bob, phone], left);
+    }
     await tabring.heal();
-    await expect(cy.getByRole("alert")).toHaveText("Your change to “eggs” is hidden: another device has deleted it.");
+    const marks = (page: Page) => page.getByRole("button", { name: "Deleted elsewhere: keep it" });
+    for (const page of all) await expect(marks(page)).toHaveCount(2);
+    await marks(phone).first().click();
+    await phone.getByLabel("Delete", { exact: true }).last().click();
+    texts.push("eggs");
     await expectItems(all, texts);
-    await expect(ada.getByRole("alert")).toBeHidden();
+    for (const page of all) await expect(marks(page)).toHaveCount(0);
+  });
+
+  await test.step("a double click deletes one item, which can be brought back", async () => {
+    await bob.getByLabel("Delete", { exact: true }).first().dblclick();
+    await expectItems(all, texts.slice(1));
+    await bob.getByRole("button", { name: "Undo" }).click();
+    await expectItems(all, texts);
   });
 
   await test.step("a reload keeps the items and adds no member", async () => {

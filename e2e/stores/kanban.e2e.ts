@@ -155,6 +155,15 @@ test("concurrent moves give one of the two, and undo spares a colleague's change
   await press(bob.page, "Undo");
   await expect(bob.page.getByText("so it stays as it is")).toBeVisible();
   expect(await boardOf(bob.page)).toBe("<b>Atlas</b>, Tent | Grill |");
+
+  await ada.setOffline(true);
+  await renameCard(ada.page, "Tent", "Big tent");
+  await press(bob.page, "Edit Tent");
+  await press(bob.page, "Delete card");
+  await ada.setOffline(false);
+  await cardOf(bob.page, "Big tent").getByText("Deleted while somebody was changing it.").waitFor();
+  await press(ada.page, "Keep");
+  await expect(bob.page.getByText("Deleted while")).toBeHidden();
 });
 
 test("on a phone, a finger drags a card, and undo brings back a deleted one", async ({ tabring }) => {

@@ -9,6 +9,13 @@
 
 {item.card.title}
 {#if item.card.notes}<small>{item.card.notes}</small>{/if}
+{#if item.revived}
+  <fieldset>
+    <legend>Deleted while somebody was changing it.</legend>
+    <button onclick={() => cards.update(item.id, (card = item.card) => card)}>Keep</button>
+    <button onclick={() => cards.delete(item.id)}>Delete</button>
+  </fieldset>
+{/if}
 {#each ["title", "notes"] as const as field (field)}
   {#if conflicts[field]}
     <fieldset>

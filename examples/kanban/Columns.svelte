@@ -10,9 +10,8 @@
   const DRAGGING = { flipDurationMs: 0, delayTouchStart: 200, dropTargetStyle: {}, dropTargetClasses: ["target"] };
   const { cards, entries, edit }: { cards: Cards; entries: readonly Entry<Card>[]; edit: (item: Item) => void } =
     $props();
-  const sorted = $derived(
-    sortedByPosition(entries, ({ value }) => value.place.position).map(({ key, value }) => ({ id: key, card: value })),
-  );
+  const itemOf = ({ key, value, revived }: Entry<Card>): Item => ({ id: key, card: value, revived });
+  const sorted = $derived(sortedByPosition(entries, ({ value }) => value.place.position).map(itemOf));
   const stored = $derived(COLUMNS.map((column) => sorted.filter(({ card }) => card.place.column === column)));
   /** What the columns show during a drag. Other people's changes wait, so that no card moves under the pointer. */
   let dragged = $state.raw<Item[][]>();

@@ -19,6 +19,7 @@ export const CARD_OPTIONS = { ...record<Card>(), schema };
 export interface Item {
   readonly id: string;
   readonly card: Card;
+  readonly revived: true | undefined;
 }
 
 /** Pages on plain http have no `crypto.randomUUID`. */

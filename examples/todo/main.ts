@@ -1,12 +1,16 @@
 import { openStore, parseInvite } from "tabring";
+import { conflictsOf, record, resolving, undoHistory } from "tabring/crdt";
 import { newKey, showError, showFooter } from "../page.ts";
 
 type Todo = { text: string; done: boolean };
 
 const store = await openStore(parseInvite(location.href) ?? { cluster: "todo" });
-const todos = store.bucket<Todo>("todos");
+// A record survives a delete that has not seen its latest change, so the list can ask about it.
+const todos = store.bucket("todos", record<Todo>());
+const deletions = undoHistory();
 const input = document.querySelector("input")!;
 const list = document.querySelector("ul")!;
+const undo = document.querySelector<HTMLElement>("#undo")!;
 const blank = document.querySelector("template")!.content.querySelector("li")!;
 
 document.querySelector("form")!.onsubmit = () => {
@@ -18,27 +22,25 @@ document.querySelector("form")!.onsubmit = () => {
 todos.live().subscribe((entries) => {
   const keys = new Set(entries.map(({ key }) => key));
   for (const row of list.querySelectorAll("li")) if (!keys.has(row.id)) row.remove();
-  entries.forEach(({ key, value, conflict }, at) => {
+  entries.forEach(({ key, value, revived }, at) => {
     const row =
       document.getElementById(key) ?? list.insertBefore(document.importNode(blank, true), list.children.item(at));
     const box = row.querySelector("input")!;
-    // The function can run again later, so it gets `done` as a value and does not read the checkbox.
-    const tick = (done: boolean) => todos.update(key, (todo = value) => ({ ...todo, done }));
+    const choose = () => todos.update(key, resolving(value, { done: box.checked }));
     row.id = key;
     box.checked = value.done;
-    box.onchange = () => tick(box.checked);
+    box.onchange = choose;
     row.querySelector("span")!.textContent = value.text;
     const [keep, remove] = row.querySelectorAll("button");
-    keep!.hidden = !conflict;
-    keep!.onclick = () => todos.put(key, value); // Unlike an update, a put replaces all sides of a conflict.
-    remove!.onclick = () => todos.delete(key);
+    keep!.hidden = !revived && conflictsOf(value).done === undefined;
+    keep!.textContent = revived ? "Deleted elsewhere: keep it" : "Changed elsewhere: keep this";
+    keep!.onclick = choose;
+    // The second click of a double click would hit the next row.
+    remove!.onclick = ({ detail }) => detail < 2 && deletions.track(todos).delete(key);
   });
 });
 
-// The list cannot mark an item that somebody else has deleted, so the user whose change was hidden is told here.
-store.on("conflict", ({ value, hidden, own }) => {
-  const { text } = hidden[0] as Todo;
-  if (own) showError(`Your change to “${text}” is hidden: another device has ${value ? "changed" : "deleted"} it.`);
-});
+deletions.steps.subscribe((steps) => (undo.hidden = steps.undo === 0));
+undo.onclick = async () => (await deletions.undo()) === "superseded" && showError("The item is back already.");
 
 showFooter(store);
