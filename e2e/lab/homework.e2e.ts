@@ -339,3 +339,34 @@ test("a homework of 0.4.0 keeps its small Dynamo and takes a roster, and its cop
     await expect(page.getByRole("main")).toContainText(EXERCISES[exercise].task(1).at(-1)!.replaceAll("`", ""));
   }
 });
+
+test("a mistyped number gets nobody else's work or marks, and can be assigned", async ({ openPage }) => {
+  const page = await openPage(fragmentOfPage("/do", homework));
+  const states = page.getByTestId("homework-tasks").locator(".state");
+  await signIn(page, "Ada King", "1001");
+  await follow(page, taskTitle(CHOICE));
+  await page.locator("[data-choice]").first().check();
+  await expect(page.getByTestId("homework-saved")).toHaveText(/^Your answer is in your hand-in/);
+  await page.goBack();
+  const hers = await download(page, "Download the hand-in");
+  await press(page, "Change");
+  await signIn(page, "Ben Cole", "1001");
+  await expect(page.getByRole("alert")).toContainText("has used this number");
+  await press(page, "Start");
+  await page.reload();
+  await expect(states.first()).toHaveText("Not started");
+  const his = await download(page, "Download the hand-in");
+  await press(page, "Change");
+  await press(page, /Continue as Ada King/);
+  await expect(states.first()).toHaveText("Answered");
+
+  const lecturer = await openPage(fragmentOfPage("/mark", homework, { key: KEY }), LECTURER);
+  const counted = lecturer.getByTestId("homework-results").locator("tbody tr");
+  await paste(lecturer, `${String(hers)}${String(his)}`);
+  await expect(counted).toHaveText([/Ada King\s*1001/, /Ben Cole\s*1001/]);
+  const buffer = Buffer.from("Student number,Name\n1001,Ada King\n1010,Ben Cole\n");
+  await lecturer.getByTestId("homework-roster").setInputFiles({ name: "roster.csv", mimeType: "text/csv", buffer });
+  await press(lecturer, "Ben Cole");
+  await press(lecturer, "Count it for Ben Cole (1010)");
+  await expect(counted).toHaveText([/Ada King\s*1001/, /Ben Cole\s*1010.*Handed in with the number 1001/]);
+});

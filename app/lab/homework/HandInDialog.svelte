@@ -8,8 +8,13 @@
 
   let { book, row, onclose }: { book: Gradebook; row: Row; onclose: () => void } = $props();
 
-  const { entry, handIn, name, number, notes } = $derived(row);
+  const { entry, handIn, name, number, notes, namesake } = $derived(row);
   let dialog: HTMLDialogElement;
+
+  function assign(to: string | undefined): void {
+    void book.assign(entry, to);
+    onclose();
+  }
 
   function remove(): void {
     if (!confirm(`Remove the row from ${entry.from}? The file itself is not deleted.`)) return;
@@ -63,6 +68,13 @@
       {/each}
     {/if}
     <div class="row">
+      {#if namesake !== undefined}
+        <button class="primary" disabled={entry.marks === undefined} onclick={() => assign(namesake.number)}>
+          Count it for <bdi>{namesake.name}</bdi> ({namesake.number})
+        </button>
+      {:else if entry.assignedTo !== undefined}
+        <button onclick={() => assign(undefined)}>Do not count it for {number}</button>
+      {/if}
       {#if handIn !== undefined}<button onclick={() => book.markAgain(entry)}>Mark again</button>{/if}
       <button class="danger" onclick={remove}>Remove this row</button>
     </div>

@@ -134,7 +134,7 @@
       <div class="row spread">
         <div>
           <h2 id="apart">Not counted</h2>
-          <p class="soft">Files that could not be marked, and hand-ins that a later one has replaced.</p>
+          <p class="soft">Files that could not be marked, and hand-ins that were replaced or have a wrong number.</p>
         </div>
         <button disabled={waiting.length > 0} onclick={() => exportCsv("not counted", apart)}>Export this list</button>
       </div>

@@ -1,24 +1,32 @@
 <!-- Asks for the student's name and number, or lets a student who has worked in this browser continue. -->
 <script lang="ts">
   import { count } from "../../shared/words.ts";
-  import type { Student } from "./hand-in.ts";
   import { type Homework, TEXT_LENGTH_MAX, labelOf } from "./homework.ts";
   import Page from "./Page.svelte";
-  import { studentsOf } from "./saved.svelte.ts";
+  import { type SavedStudent, folderOf, studentsOf } from "./saved.svelte.ts";
+  import { isSameName } from "./student-names.ts";
   import { normalNumber } from "./student-number.ts";
 
-  let { homework, choose }: { homework: Homework; choose: (student: Student) => void } = $props();
+  let { homework, choose }: { homework: Homework; choose: (student: SavedStudent) => void } = $props();
 
   const known = $derived(studentsOf(homework));
   let name = $state("");
   let number = $state("");
   let isRefused = $state(false);
+  /** The number about which the student has been asked, because somebody else has used it here. */
+  let doubted = $state<string>();
 
   function start(event: SubmitEvent): void {
     event.preventDefault();
     const student = { name: name.trim(), number: normalNumber(number) };
     isRefused = student.name === "" || student.number === "" || student.number.length > TEXT_LENGTH_MAX;
-    if (!isRefused) choose(student);
+    if (isRefused) return;
+    const sharers = known.filter((other) => other.number === student.number);
+    const earlier = sharers.find((other) => isSameName(other.name, student.name));
+    if (earlier !== undefined || sharers.length === 0) choose({ ...earlier, ...student });
+    else if (doubted !== student.number) doubted = student.number;
+    // A number has no spaces, so this folder is no student's number.
+    else choose({ ...student, folder: `${student.number} ${Date.now()}` });
   }
 </script>
 
@@ -29,7 +37,7 @@
   </p>
   {#if known.length > 0}
     <div class="row">
-      {#each known as student (student.number)}
+      {#each known as student (folderOf(student))}
         <button class={["breaks", { primary: known.length === 1 }]} onclick={() => choose(student)}>
           Continue as <bdi>{student.name}</bdi> ({student.number})
         </button>
@@ -50,6 +58,12 @@
       </p>
     </div>
     {#if isRefused}<p class="bad" role="alert">Enter both your name and your student number.</p>{/if}
+    {#if doubted === normalNumber(number)}
+      <p class="bad" role="alert">
+        Somebody with another name has used this number in this browser. Check it. If it is yours, press “Start” again:
+        you get your own work, and theirs is kept.
+      </p>
+    {/if}
     <p><button class={{ primary: known.length === 0 }}>Start</button></p>
   </form>
 </Page>

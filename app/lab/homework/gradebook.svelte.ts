@@ -67,8 +67,13 @@ export class Gradebook {
   }
 
   async markAgain(entry: Entry): Promise<void> {
-    await this.#setMarks(entry.id, undefined);
+    await this.#change(entry.id, { marks: undefined });
     void this.#markWaiting();
+  }
+
+  /** Counts the hand-in for the student with this number. Undefined takes that back. */
+  assign(entry: Entry, assignedTo: string | undefined): Promise<void> {
+    return this.#change(entry.id, { assignedTo });
   }
 
   async remove(entry: Entry): Promise<void> {
@@ -95,7 +100,7 @@ export class Gradebook {
     while (!this.#isClosed && this.waiting.length > 0) {
       const { entry, handIn } = this.waiting[0]!;
       const marks = await this.#marksOf(handIn!);
-      if (marks !== undefined) await this.#setMarks(entry.id, marks);
+      if (marks !== undefined) await this.#change(entry.id, { marks });
     }
     this.#isMarking = false;
   }
@@ -112,10 +117,10 @@ export class Gradebook {
     return marks;
   }
 
-  /** Does nothing if the entry has been removed. The marks are stored before they are shown. */
-  async #setMarks(id: string, marks: Entry["marks"]): Promise<void> {
-    await this.#save(this.#entries.filter((entry) => entry.id === id).map((entry) => ({ ...entry, marks })));
-    this.#entries = this.#entries.map((entry) => (entry.id === id ? { ...entry, marks } : entry));
+  /** Does nothing if the entry has been removed. The change is stored before it is shown. */
+  async #change(id: string, fields: Pick<Entry, "marks" | "assignedTo">): Promise<void> {
+    await this.#save(this.#entries.filter((entry) => entry.id === id).map((entry) => ({ ...entry, ...fields })));
+    this.#entries = this.#entries.map((entry) => (entry.id === id ? { ...entry, ...fields } : entry));
   }
 
   #save(entries: readonly Entry[]): Promise<void> {

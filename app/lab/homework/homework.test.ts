@@ -229,3 +229,19 @@ test("a roster adds the students who sent nothing, and points out those who are 
     { name: "Bo", total: 0, counts: true },
   ]);
 });
+
+test("a mistyped number takes nothing from its owner, and the lecturer can assign the hand-in", () => {
+  const [own, typo] = ["Anna Meier", "Anna Schmidt"].map((name, i): Entry => {
+    const block = findHandIns(writeHandIn(homework, { name, number: "007" }, answers, i))[0]!;
+    return { id: name, from: name, addedAtMs: i, content: { block } };
+  }) as [Entry, Entry];
+  const counted = (entries: Entry[], roster?: (typeof student)[]) =>
+    rowsOf(homework, entries, roster).flatMap(({ counts, number, entry }) => (counts ? `${number} ${entry.from}` : []));
+  expect(counted([own, typo])).toEqual(["007 Anna Meier", "007 Anna Schmidt"]);
+  const roster = [
+    { number: "007", name: "Meier, Anna" },
+    { number: "008", name: "Schmidt, Anna" },
+  ];
+  expect(counted([typo], roster)).toEqual(["007 ", "008 "]);
+  expect(counted([own, { ...typo, assignedTo: "008" }], roster)).toEqual(["007 Anna Meier", "008 Anna Schmidt"]);
+});

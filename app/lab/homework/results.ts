@@ -4,6 +4,8 @@
  *
  *   what arrived                                  what happens
  *   several hand-ins with one student number      the latest counts, and its note has the other totals
+ *   one number with two names, and no roster      each name has a row, and a note says that the number is shared
+ *   the name of another student on the roster     it is not counted until the lecturer assigns it to that student
  *   another name than the roster has for it       a note says so, and a hand-in with the roster's name counts instead
  *   a claimed result or seed                      it is marked without the claim, and the note names the ignored fields
  *   a classmate's run, or one with other options  no point for that task
@@ -19,6 +21,7 @@ import { listed } from "../../shared/words.ts";
 import { type HandIn, type Student, type Unreadable, readHandIn, unreadable } from "./hand-in.ts";
 import { type Homework, idOf } from "./homework.ts";
 import type { Mark } from "./mark.ts";
+import { isSameName, mayBeSameName } from "./student-names.ts";
 import { normalNumber } from "./student-number.ts";
 import { taskTitle } from "./tasks.ts";
 
@@ -36,6 +39,8 @@ export interface Entry {
   readonly content: { readonly block: string } | { readonly problem: string };
   /** By task, for the answered tasks. Undefined until the hand-in has been marked. */
   readonly marks?: Readonly<Record<string, Mark>> | undefined;
+  /** The number of the student for whom the lecturer counts it, if the hand-in has a mistyped one. */
+  readonly assignedTo?: string | undefined;
 }
 
 export interface Row extends Student {
@@ -52,6 +57,8 @@ export interface Row extends Student {
   readonly counts: boolean;
   /** The row comes from the roster alone, so its entry is not stored. */
   readonly isMissing?: boolean;
+  /** The student on the roster who has this hand-in's name, but another number. */
+  readonly namesake?: Student;
 }
 
 /** The rows are recomputed after each mark, and the hand-ins need to be decoded only once. */
@@ -68,7 +75,9 @@ export function rowsOf(homework: Homework, entries: readonly Entry[], roster?: r
   const id = idOf(homework);
   const firstWith = new Map<string, Entry>();
   const names = new Map(roster?.map(({ number, name }) => [normalNumber(number), name]));
+  const enrolled = [...names].map(([number, name]) => ({ number, name }));
   const fits = ({ number, name }: Row): boolean => mayBeSameName(name, names.get(number) ?? "");
+  const fitsWell = ({ number, name }: Row): boolean => isSameName(name, names.get(number) ?? "");
   const rows = entries.map((entry): Row => {
     const reading = readingOf(entry);
     const unmarked = (note: string): Row => {
@@ -93,6 +102,16 @@ export function rowsOf(homework: Homework, entries: readonly Entry[], roster?: r
     if (first !== undefined) return unmarked(`An exact copy of the hand-in from ${first.from}, which is marked.`);
     firstWith.set(content, entry);
     const row = markedRow(homework, entry, reading);
+    if (entry.assignedTo !== undefined) {
+      const note = `Handed in with the number ${row.number}, from which its tasks were generated.`;
+      return { ...row, number: entry.assignedTo, notes: [note, ...row.notes] };
+    }
+    // The tasks follow the number, so a student could have borrowed it to copy answers. The lecturer decides.
+    const [namesake, second] = fitsWell(row) ? [] : enrolled.filter(({ name }) => isSameName(row.name, name));
+    if (namesake !== undefined && second === undefined) {
+      const note = `On the roster, this name has the number ${namesake.number}. Open this row to count it there.`;
+      return { ...row, namesake, notes: [note, ...row.notes] };
+    }
     if (fits(row)) return row;
     return { ...row, notes: [`On the roster, this number belongs to ${names.get(row.number)!}.`, ...row.notes] };
   });
@@ -101,10 +120,13 @@ export function rowsOf(homework: Homework, entries: readonly Entry[], roster?: r
   for (const row of rows) {
     // A student whose only hand-in is damaged gets a row without marks, rather than going unnoticed.
     const isOwn = row.handIn !== undefined || (row.number !== "" && "problem" in readingOf(row.entry));
-    if (isOwn) byStudent.set(row.number, [...(byStudent.get(row.number) ?? []), row]);
+    if (isOwn && row.namesake === undefined) byStudent.set(row.number, [...(byStudent.get(row.number) ?? []), row]);
   }
   const decided = new Map(
-    [...byStudent.values()].flatMap((own) => withOneCounting(own, fits)).map((row) => [row.entry, row]),
+    [...byStudent]
+      .flatMap(([number, own]) => (names.get(number) ? [own] : byName(own)))
+      .flatMap((own) => withOneCounting(own, [fitsWell, fits]))
+      .map((row) => [row.entry, row]),
   );
   const collator = new Intl.Collator("en", { numeric: true });
   const all = rows.map((row) => decided.get(row.entry) ?? row);
@@ -113,39 +135,46 @@ export function rowsOf(homework: Homework, entries: readonly Entry[], roster?: r
   );
 }
 
+/** Without a roster, nothing says whose number it is. So no student's hand-in replaces that of another. */
+function byName(rows: readonly Row[]): Row[][] {
+  const students: Row[][] = [];
+  for (const row of rows) {
+    const own = students.find((earlier) => earlier.every(({ name }) => isSameName(name, row.name)));
+    if (own === undefined) students.push([row]);
+    else own.push(row);
+  }
+  if (students.length === 1) return students;
+  return students.map((own) => {
+    const others = listed(students.filter((each) => each !== own).map(([first]) => first!.name));
+    return own.map((row) => ({ ...row, notes: [`This number was also used by ${others}.`, ...row.notes] }));
+  });
+}
+
 function withRoster({ tasks }: Homework, rows: readonly Row[], roster: readonly Student[]): Row[] {
   const absent = new Map(roster.map(({ number, name }) => [normalNumber(number), name]));
   const present = rows.map((row) =>
     !row.counts || absent.delete(row.number) ? row : { ...row, notes: ["Not on the roster.", ...row.notes] },
   );
   const problem = "No hand-in has this number.";
+  const leadsTo = (number: string): string[] =>
+    rows.flatMap((row) =>
+      row.namesake?.number === number ? `One with this name has the number ${row.number}, and is not counted.` : [],
+    );
   const missing = [...absent].map(([number, name]): Row => ({
     entry: { id: `roster ${number}`, from: "", addedAtMs: 0, content: { problem } },
     ...{ number, name, handIn: undefined, atMs: undefined, counts: true, isMissing: true },
-    ...{ points: tasks.map(() => 0), total: 0, notes: [problem] },
+    ...{ points: tasks.map(() => 0), total: 0, notes: [problem, ...leadsTo(number)] },
   }));
   return [...present, ...missing];
-}
-
-/** Students shorten and reorder their names, so one word in common is enough. */
-function mayBeSameName(a: string, b: string): boolean {
-  const wordsOf = (name: string): string[] =>
-    name
-      .normalize("NFKD")
-      .replace(/\p{M}/gu, "")
-      .toLowerCase()
-      .match(/\p{L}{2,}/gu) ?? [];
-  const [these, those] = [wordsOf(a), wordsOf(b)];
-  return those.length === 0 || these.some((word) => those.includes(word)) || these.join("") === those.join("");
 }
 
 /**
  * Of a student's hand-ins, the latest one that can be marked counts. Without times, that is the last one added.
  * One whose name does not fit the roster is probably a classmate's with a mistyped number, so it is the last choice.
  */
-function withOneCounting(own: readonly Row[], fits: (row: Row) => boolean): Row[] {
+function withOneCounting(own: readonly Row[], fits: readonly ((row: Row) => boolean)[]): Row[] {
   const marked = own.filter(({ handIn }) => handIn !== undefined);
-  const eligible = [marked.filter(fits), marked, own].find(({ length }) => length > 0)!;
+  const eligible = [...fits.map((fit) => marked.filter(fit)), marked, own].find(({ length }) => length > 0)!;
   const latest = eligible.reduce((a, b) => ((b.atMs ?? 0) >= (a.atMs ?? 0) ? b : a));
   const others = marked.filter((row) => row !== latest);
   const notes = [...latest.notes];

@@ -106,12 +106,19 @@ export interface Draft {
   readonly isSolved?: boolean;
 }
 
+/** A second student who has entered the same number in this browser has a `folder`, which is otherwise the number. */
+export interface SavedStudent extends Student {
+  readonly folder?: string;
+}
+
+export const folderOf = ({ number, folder = number }: SavedStudent): string => folder;
+
 /** One student's work on one homework. */
 export class Drafts {
   readonly #folder: string;
 
-  constructor(homework: Homework, { number }: Student) {
-    this.#folder = `work/${idOf(homework)}/${encodeURIComponent(number)}/`;
+  constructor(homework: Homework, student: SavedStudent) {
+    this.#folder = `work/${idOf(homework)}/${encodeURIComponent(folderOf(student))}/`;
   }
 
   get(task: string): Draft | undefined {
@@ -127,10 +134,11 @@ export class Drafts {
   }
 }
 
-const studentRecord = (homework: Homework, { number }: Student): string => `students/${idOf(homework)}/${number}`;
+const studentRecord = (homework: Homework, student: SavedStudent): string =>
+  `students/${idOf(homework)}/${folderOf(student)}`;
 
 /** The students who have worked on this homework in this browser. */
-export function studentsOf(homework: Homework): Student[] {
+export function studentsOf(homework: Homework): SavedStudent[] {
   return readAll(`students/${idOf(homework)}/`);
 }
 
@@ -140,15 +148,16 @@ export function removeStudent(homework: Homework, student: Student): void {
   void write(studentRecord(homework, student), undefined);
 }
 
-/** The student number by homework, for a tab without `sessionStorage`. */
+/** The student's folder by homework, for a tab without `sessionStorage`. */
 const working = new SvelteMap<string, string>();
 
 /** The choice lasts as long as the tab, so that the next student at a shared computer is asked who they are. */
 export function chooseStudent(homework: Homework, student: Student | undefined): void {
   if (student !== undefined) void write(studentRecord(homework, student), student);
-  working.set(idOf(homework), student?.number ?? "");
+  const folder = student === undefined ? "" : folderOf(student);
+  working.set(idOf(homework), folder);
   try {
-    sessionStorage.setItem(`tabring-homework-${idOf(homework)}`, student?.number ?? "");
+    sessionStorage.setItem(`tabring-homework-${idOf(homework)}`, folder);
   } catch {
     // After a reload, the page asks again.
   }
@@ -156,8 +165,8 @@ export function chooseStudent(homework: Homework, student: Student | undefined):
 
 export function chosenStudent(homework: Homework): Student | undefined {
   try {
-    const number = working.get(idOf(homework)) ?? sessionStorage.getItem(`tabring-homework-${idOf(homework)}`);
-    return studentsOf(homework).find((student) => student.number === number);
+    const folder = working.get(idOf(homework)) ?? sessionStorage.getItem(`tabring-homework-${idOf(homework)}`);
+    return studentsOf(homework).find((student) => folderOf(student) === folder);
   } catch {
     return undefined; // storage is blocked
   }
