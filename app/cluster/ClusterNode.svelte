@@ -132,7 +132,7 @@
     width: 1.5em;
     height: 1.5em;
     border-radius: 50%;
-    font-size: 0.85em;
+    font-size: max(0.85em, 11px);
   }
   .cross {
     left: -0.5em;

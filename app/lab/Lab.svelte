@@ -27,9 +27,9 @@
 {#if place.page === "tour"}
   <Tour />
 {:else if place.page === "free" && place.run !== undefined}
-  <Loaded code={linked()} props={{ text: place.run }} waiting="Opening the lab…" {failed} />
+  <Loaded code={linked()} props={{ text: place.run, key: place.key }} waiting="Opening the lab…" {failed} />
 {:else if place.page === "free"}
-  <Loaded code={free()} props={{}} waiting="Opening the lab…" {failed} />
+  <Loaded code={free()} props={{ keepsRun: true }} waiting="Opening the lab…" {failed} />
 {:else if place.page === "tabs" && place.cluster === undefined}
   <Loaded code={chooser()} props={{}} {failed} />
 {:else if place.page === "tabs" && place.cluster !== undefined}

@@ -9,7 +9,8 @@ import { type SeedPlace, linkOfSeed, seedOfLink } from "../../src/sim/seed-link.
 
 export type LabPlace =
   | { readonly page: "tour" }
-  | { readonly page: "free"; readonly run: string | undefined }
+  /** `key` is the one that was selected when the run was shared. */
+  | { readonly page: "free"; readonly run: string | undefined; readonly key?: string }
   | {
       readonly page: "tabs";
       readonly cluster: string | undefined;
@@ -47,19 +48,21 @@ const HOMEWORK = "#/lab/homework";
 export function labPlaceIn(given: string): LabPlace | undefined {
   // Mail programs wrap and quote long links. No link of the homework pages has spaces or ">" of its own.
   const unwrapped = given.replace(/[\s>]|%(0A|0D|09|20|3E|C2%A0)/gi, "");
-  const fragment = unwrapped.startsWith(HOMEWORK) ? unwrapped : given;
+  const whole = unwrapped.startsWith(HOMEWORK) ? unwrapped : given;
+  // A link that ends a sentence takes its punctuation along. Only the key of real tabs can end that way itself.
+  const fragment = whole.startsWith("#/lab/tabs/") ? whole : whole.replace(/[.,;:!?)\]]{1,5}$/, "");
   const [, path, query] = /^#\/lab(\/[^?]*)?(?:\?(.*))?$/.exec(fragment) ?? [];
   if (path === undefined && !/^#\/lab(\?|$)/.test(fragment)) return undefined;
+  const fields = new URLSearchParams(query ?? "");
+  const key = fields.get("key");
   if (path === undefined || path === "/" || path === "/free") {
-    const run = new URLSearchParams(query ?? "").get("run") ?? undefined;
-    return run === undefined && path !== "/free" ? { page: "tour" } : { page: "free", run };
+    const run = fields.get("run") ?? undefined;
+    return run === undefined && path !== "/free" ? { page: "tour" } : { page: "free", run, ...(run && key && { key }) };
   }
   if (path === "/trace") return { page: "trace" };
   if (path === "/lessons") return { page: "lessons" };
   if (path === "/tabs") return { page: "tabs", cluster: undefined };
   const [, cluster] = /^\/tabs\/([A-Za-z0-9_-]{1,64})$/.exec(path) ?? [];
-  const fields = new URLSearchParams(query ?? "");
-  const key = fields.get("key");
   if (cluster !== undefined) return { page: "tabs", cluster, ...(key && { key }) };
   if (path === "/room") return { page: "room" };
   if (path === "/question") return { page: "question", id: fields.get("id") ?? "" };
@@ -113,5 +116,6 @@ export function fragmentOfPlace(place: LabPlace): string {
     return `#/lab/${place.page}/${place.id}`;
   if (place.page === "assignment")
     return `#/lab/assignment/${place.id}?seed=${place.seed}${place.answers ? "&answers" : ""}`;
-  return place.run === undefined ? "#/lab/free" : `#/lab?run=${place.run}`;
+  if (place.run === undefined) return "#/lab/free";
+  return `#/lab?${place.key === undefined ? "" : `key=${encodeURIComponent(place.key)}&`}run=${place.run}`;
 }

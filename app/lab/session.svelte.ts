@@ -121,9 +121,9 @@ export class LabSession {
     this.#Calls = WithCalls;
     if ("run" in of) {
       this.#run = new Timeline(of.run, WithCalls);
-      // Links do not include the selected key, so take it from the run's last request or call.
-      const acts = of.run.acts.map(({ act }) => act);
-      this.key = acts.findLast((act) => isRequest(act) || act.do === "call")?.key ?? this.key;
+      // Unless a link names a key, show that of the latest request or call at this moment, or else of the next one.
+      const asked = of.run.acts.flatMap(({ at, act }) => (isRequest(act) || act.do === "call" ? { at, act } : []));
+      this.key = (asked.findLast(({ at }) => at <= of.position) ?? asked[0])?.act.key ?? this.key;
       this.#run.seek(of.position);
       this.drawsRing = true;
     } else if ("seedTime" in of) {
@@ -240,6 +240,13 @@ export class LabSession {
     this.touched = true;
     this.time.stepRecord();
     this.refresh();
+  }
+
+  /** Takes back the latest events of the trace, by going to the moment of those before them. */
+  stepBack(): void {
+    const { world, now, beginsAt } = this.time;
+    const latestAt = world.trace.findLast(({ at }) => at <= now)?.at ?? 0;
+    this.seek(Math.max(beginsAt, world.trace.findLast(({ at }) => at < latestAt)?.at ?? 0));
   }
 
   /** Advances simulated time immediately by this many milliseconds. */

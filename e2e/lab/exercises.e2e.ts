@@ -272,3 +272,20 @@ test("solutions get the same verdicts in the sandbox @long", async ({ openPage }
     await page.close();
   }
 });
+
+test("in a counterexample, the nodes of one side stand together, so that no arrow crosses a cut", async ({
+  openPage,
+}) => {
+  const page = await openPage("#/lab/exercise/compare-clocks?seed=1");
+  // This code is wrong only if A and C are ahead in one clock, and B in the other.
+  await check(
+    page,
+    `function compare(a, b) {
+      const ahead = (x, y) => Object.keys(x).filter((node) => x[node] > (y[node] ?? 0)).sort().join("");
+      const [first, second] = [ahead(a, b), ahead(b, a)];
+      if (first === "AC" && second === "B") return "after";
+      return first ? (second ? "concurrent" : "after") : second ? "before" : "equal";
+    }`,
+  );
+  await expect(page.locator("svg.head text")).toHaveText(["A", "C", "B"]);
+});

@@ -186,3 +186,25 @@ test("the tour goes back, and goes on after the visitor has crashed its only nod
   await page.getByTestId("lab-back").click();
   await expect(page.locator("[data-tags=a]")).toContainText("1 book");
 });
+
+test("the lesson on hints writes at the node from which the copies leave, and counts before Continue", async ({
+  openPage,
+}) => {
+  const page = await openPage("#/lab/lesson/hinted-handoff", { reducedMotion: "reduce" });
+  const card = page.getByTestId("lesson");
+  await card.getByRole("button", { name: "Start" }).click();
+  await card.locator("[data-choice=yes]").click();
+  await expect(card).toContainText("A client writes at A.");
+  await expect(async () => {
+    if ((await card.getAttribute("data-step")) === "do") await card.locator("button.primary").click();
+    await expect(card).toHaveAttribute("data-step", "compare", { timeout: 1_000 });
+  }).toPass();
+  const senders = await page.evaluate(() => {
+    const { trace, nodes } = window.tabringLab!.scene.world;
+    const copies = trace.filter(({ event }) => event.what === "sent" && event.kind === "replica-put");
+    return [...new Set(copies.map(({ node }) => nodes.find(({ id }) => id === node)!.name))];
+  });
+  expect(senders).toEqual(["a"]);
+  await page.goto(`/#/lab/unit/${unitOf("lesson", "hinted-handoff")!.id}`);
+  await expect(page.locator("a[data-lesson=hinted-handoff]")).toContainText("Started");
+});

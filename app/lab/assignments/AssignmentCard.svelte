@@ -5,6 +5,7 @@
 <script lang="ts">
   import { tick, untrack } from "svelte";
   import { DELIVERY_WORDS, desk } from "../../class/desk.svelte.ts";
+  import { keepSeen } from "../lessons/progress.ts";
   import { fragmentOfPlace } from "../place.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { type Assignment, type Posed, answerTo, answerWords, isRight } from "./assignment.ts";
@@ -41,6 +42,9 @@
     if (!isHeld || handedIn === undefined || given !== undefined) return;
     given = { answer: handedIn };
     if (task.by === "choosing") chosen = handedIn;
+  });
+  $effect(() => {
+    if (verdict === true) void keepSeen(`solved/${assignment.id}`, 1);
   });
   // On a phone, the result would otherwise appear below the fold.
   $effect(() => {

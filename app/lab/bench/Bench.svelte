@@ -9,6 +9,7 @@
   import { LabError } from "../model/worlds/world.ts";
   import { unitOf } from "../course/units.ts";
   import Frame from "./Frame.svelte";
+  import { keepRun, keptRun } from "./kept-run.ts";
   import type { Drawing } from "./node-tags.ts";
   import Narration from "./Narration.svelte";
   import PanelTabs from "../panels/PanelTabs.svelte";
@@ -34,6 +35,8 @@
   interface Props {
     /** Throws `LabError` if the link is broken. */
     readRun?: () => RunLink;
+    /** True in the free lab, whose run is the visitor's own work. */
+    keepsRun?: boolean;
     lesson?: Lesson;
     /** The predictions from the finished rounds of the lesson. */
     predicted?: readonly string[];
@@ -65,6 +68,7 @@
   }
   let {
     readRun,
+    keepsRun = false,
     lesson,
     predicted = [],
     tabs,
@@ -99,6 +103,7 @@
   const KEYS: readonly (readonly [key: string, does: string])[] = [
     ["p", "play or pause"],
     ["s", "step to the next event"],
+    ["r", "step back to the previous event"],
     ["f", "let a second pass"],
     ["1 to 0", "open Key, Request, Versions, Node, Messages, Hints, Gossip, Plan, Trace or World"],
     ["arrows", "on a node: go to the next one"],
@@ -134,9 +139,11 @@
   let showsKeys = $state(false);
   let view = $state<(typeof VIEWS)[number][0]>("ring");
 
+  // svelte-ignore state_referenced_locally
+  const resumed = keepsRun ? keptRun() : undefined;
   const session = opened();
   // svelte-ignore state_referenced_locally
-  session.key = firstKey ?? session.key;
+  session.key = resumed?.key ?? firstKey ?? session.key;
   // The card may replace this, for example to show the owners once the question is answered.
   session.drawing = { without: posed?.without };
 
@@ -159,7 +166,7 @@
     if (lesson !== undefined) return LabSession.forLesson(lesson, predicted.length, Calls);
     if (posed !== undefined) return LabSession.forLesson({ ...posed, rounds: [] }, 0, Calls);
     try {
-      return new LabSession(readRun?.(), Calls);
+      return new LabSession(resumed?.link ?? readRun?.(), Calls);
     } catch (error) {
       if (!(error instanceof LabError)) throw error;
       broken = error.message;
@@ -169,7 +176,8 @@
 
   // Links, traces and cards refer to a specific moment in the run, so time must not start by itself for them.
   onMount(() => {
-    if (readRun === undefined && (seeded ?? traced) === undefined && card === undefined) session.start();
+    if ((resumed ?? readRun ?? seeded ?? traced ?? card) === undefined) session.start();
+    return keepsRun ? keepRun(session) : undefined;
   });
 
   const labels = new Map(PANELS.map(([name, word]) => [name, word]));
@@ -178,6 +186,7 @@
   const keys = {
     p: () => (!isScripted || session.performing) && session.toggle(),
     s: () => !isScripted && session.step(),
+    r: () => !isScripted && session.stepBack(),
     f: () => !isScripted && session.skip(1_000),
     e: () => explore(calm),
     "?": () => {

@@ -3,7 +3,7 @@
   import { decodeRun } from "../model/time/run-link.ts";
   import Bench from "./Bench.svelte";
 
-  let { text }: { text: string } = $props();
+  let { text, key }: { text: string; key: string | undefined } = $props();
 </script>
 
-<Bench readRun={() => decodeRun(text)} />
+<Bench readRun={() => decodeRun(text)} firstKey={key} keepsRun />

@@ -39,6 +39,15 @@
     >
       {session.playing ? "Pause" : "Play"}
     </button>
+    <button
+      aria-label="Step back"
+      aria-keyshortcuts="r"
+      data-testid="lab-step-back"
+      disabled={scene.now <= scene.beginsAt}
+      onclick={() => session.stepBack()}
+    >
+      ‹
+    </button>
     <button data-testid="lab-step" aria-keyshortcuts="s" disabled={isPresent} onclick={() => session.step()}>
       Step
     </button>

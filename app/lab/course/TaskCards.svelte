@@ -1,4 +1,4 @@
-<!-- Links to tasks, as cards. The card of a lesson or an exercise has the student's progress. -->
+<!-- Links to tasks, as cards. Each card has the student's progress. -->
 <script lang="ts">
   import type { TaskLink } from "./task-links.ts";
 

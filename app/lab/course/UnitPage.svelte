@@ -20,9 +20,14 @@
         id: "assignments",
         title: "Practice",
         about: "A new cluster each time.",
-        links: assignmentLinks(unit.questions),
+        links: assignmentLinks(unit.questions, progress),
       },
-      { id: "break-it", title: "Break it", about: "Cause the fault yourself.", links: assignmentLinks(unit.breakIt) },
+      {
+        id: "break-it",
+        title: "Break it",
+        about: "Cause the fault yourself.",
+        links: assignmentLinks(unit.breakIt, progress),
+      },
       {
         id: "worked",
         title: "Worked histories",

@@ -41,12 +41,13 @@ export function workedLinks(ids: readonly string[], progress: Progress): TaskLin
     }));
 }
 
-export function assignmentLinks(ids: readonly string[]): TaskLink[] {
+export function assignmentLinks(ids: readonly string[], progress: Progress): TaskLink[] {
   return ids
     .flatMap((id) => assignmentNamed(id) ?? [])
     .map(({ id, title }) => ({
       id,
       title,
+      ...(seenRounds(progress, `solved/${id}`) > 0 && { state: "done" }),
       href: fragmentOfPlace({ page: "assignment", id, seed: 1, answers: false }),
     }));
 }

@@ -56,9 +56,9 @@ const hints: Lesson = {
         "C, one of the key’s three owners, has crashed. A client writes with W = 3, so three nodes must confirm. " +
         "Does the write succeed?",
       choices: { yes: "Yes", no: "No" },
-      action: "A client writes at B.",
+      action: "A client writes at A.",
       moves: [
-        put("b", KEY, "two books", "none", { w: 3 }),
+        put("a", KEY, "two books", "none", { w: 3 }),
         watch(3_000, {
           when: halfway(({ role }) => role === "hint"),
           says: "The copy that was meant for C goes to E instead.",

@@ -62,7 +62,7 @@
     const { seeded } = session;
     const place =
       seeded === undefined
-        ? `#/lab?run=${encodeRun(session.link!)}`
+        ? fragmentOfPlace({ page: "free", run: encodeRun(session.link!), key: session.key })
         : fragmentOfPlace({ page: "seed", ...seeded.place, at: scene.now });
     const link = `${location.href.split("#")[0] ?? ""}${place}`;
     history.replaceState(history.state, "", link);

@@ -19,12 +19,19 @@ const CARRIERS: ReadonlySet<string> = new Set(["write", "hint", "repair", "tree"
 export function storyOfRun(exercise: string, { run, key, steps, failure }: Counterexample): Story {
   const timeline = new Timeline(run);
   const { world } = timeline;
-  const lane = (node: NodeId): number => world.nodes.findIndex(({ id }) => id === node);
-  const cutsAfter = steps.map(({ endsAt }) => {
+  const cutNodes = steps.map(({ endsAt }) => {
     // The next step acts at the very time at which this one ends.
     timeline.playTo(endsAt - 1 / TICKS_PER_MS);
-    return world.cuts.map(({ from, to }): [number, number] => [lane(from), lane(to)]).sort();
+    return [...world.cuts];
   });
+  // The nodes of each side stand together, so that a message within one side does not cross the line of a cut.
+  const sideOf = (node: NodeId, cuts: typeof world.cuts): number =>
+    world.nodes.findIndex(({ id }) => !cuts.some(({ from, to }) => from === node && to === id));
+  const lanes = [...world.nodes].sort(
+    (a, b) => cutNodes.map((cuts) => sideOf(a.id, cuts) - sideOf(b.id, cuts)).find(Boolean) ?? 0,
+  );
+  const lane = (node: NodeId): number => lanes.findIndex(({ id }) => id === node);
+  const cutsAfter = cutNodes.map((cuts) => cuts.map(({ from, to }): [number, number] => [lane(from), lane(to)]).sort());
   timeline.playTo(steps.at(-1)!.endsAt);
   const history = historyOf(world, key);
   const written = history.flatMap((event) => (event.is === "asked" ? (event.request.written ?? []) : []));
@@ -66,7 +73,7 @@ export function storyOfRun(exercise: string, { run, key, steps, failure }: Count
     }
     return { words: says, isBlamed: isLast, marks, states: [...disks].map(([node, disk]) => ({ node, disk })) };
   });
-  const nodes = world.nodes.map(({ name }) => nodeLabel(name));
+  const nodes = lanes.map(({ name }) => nodeLabel(name));
   return { exercise, failure, nodes, steps: told, run: encodeRun({ run, position: steps.at(-1)!.endsAt }) };
 }
 
