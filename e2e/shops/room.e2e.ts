@@ -75,3 +75,21 @@ test("a class writes on both sides of a cut, and a student finds and merges the 
   await press(teacher, "Start the cluster with 4 nodes");
   await isTold(ada, "restarted the cluster");
 });
+
+test("a read that is refused at once does not claim that the student's own node was silent @long", async () => {
+  const [teacher, ada, ben] = [await room.device(WALL), await room.device(PHONE), await room.device(PHONE)];
+  await teacher.goto(room.here + fragmentOf({ ...room.server.invite, class: "teacher" }));
+  const link = await linkOfCode(teacher);
+  await Promise.all([join(ada, link, "Ada"), join(ben, link, "Ben")]);
+  await teacher.getByTestId("teach-new-group").fill("Pairs");
+  await teacher.keyboard.press("Enter");
+  for (const phone of [ada, ben]) await phone.getByRole("button", { name: /^Join it as/ }).click();
+  await give(teacher, "room");
+  await press(teacher, "Start the cluster with 2 nodes");
+  await press(ada, "Emma");
+  await isTold(ada, "You added Emma");
+  await press(teacher, "Cut the room in two");
+  await expect(ada.getByTestId("room-side")).toContainText("Cut off");
+  await press(ada, "Read the cart");
+  await isTold(ada, "too few nodes can be reached");
+});

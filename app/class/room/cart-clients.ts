@@ -144,5 +144,7 @@ function failureWords(answer: Answer, letter: "R" | "W", quorum: number): string
   if (letter === "R" && lacksOwners(answer, quorum))
     return "no owner of the cart answered, and the nodes that did have no copy.";
   const replies = `${letter} = ${quorum} ${quorum === 1 ? "reply" : "replies"}`;
-  return `it needed a quorum of ${replies}, but got ${report?.answered.length ?? 0}.`;
+  // A read that cannot succeed fails at once, even before the student's own node has answered, so it has no count.
+  const why = letter === "W" && report?.counted ? `got ${report.answered.length}` : "too few nodes can be reached";
+  return `it needed a quorum of ${replies}, but ${why}.`;
 }

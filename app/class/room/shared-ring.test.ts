@@ -82,7 +82,8 @@ test("a side with one node fails with a quorum of 2, and writes with a quorum of
   const { ring, ask, heal } = roomOf(2);
   ring.cut();
   expect(ask("s0", { do: "add", book: "Emma" }).result).toEqual({
-    words: "The read failed: it needed a quorum of R = 2 replies, but got 1. Nothing was written.",
+    words:
+      "The read failed: it needed a quorum of R = 2 replies, but too few nodes can be reached. Nothing was written.",
     isFailure: true,
   });
   expect(ring.board().nodes.flatMap(({ versions }) => versions)).toEqual([]);
