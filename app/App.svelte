@@ -4,6 +4,7 @@
   import { fragmentOfPlace, labPlaceIn } from "./lab/place.ts";
   import type { OpenStore } from "./state/cluster.svelte.ts";
   import Loaded from "./components/Loaded.svelte";
+  import { takeStartLink } from "./start/servers-shop.ts";
 
   let { openStore }: { openStore: OpenStore } = $props();
 
@@ -19,6 +20,7 @@
   const needsNoInvite = $derived(isTry || labPlace !== undefined);
 
   async function follow(): Promise<void> {
+    takeStartLink();
     hash = location.hash;
     if (visits || !needsNoInvite || (await hasSeats())) visits = true;
   }

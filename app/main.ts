@@ -2,7 +2,7 @@
 
 import { mount } from "svelte";
 import App from "./App.svelte";
-import { registerWorkerWhenQuiet } from "./offline/worker-registration.ts";
+import { cacheBuildWhenQuiet, registerWorker } from "./offline/worker-registration.ts";
 import type { OpenStore } from "./state/cluster.svelte.ts";
 import "./app.css";
 
@@ -10,8 +10,8 @@ const storeCode = () => import("../src/index.ts");
 
 const openStore: OpenStore = async (options) => {
   const store = await (await storeCode()).openStore(options);
-  registerWorkerWhenQuiet();
-  store.on("status", registerWorkerWhenQuiet);
+  cacheBuildWhenQuiet();
+  store.on("status", cacheBuildWhenQuiet);
   return store;
 };
 
@@ -25,5 +25,5 @@ if (location.protocol !== "file:") {
   // failure. The links of a class and of a shared cart open other pages first.
   if (/^#\/shop\?(?!.*&(class|teach|view)\b)/.test(location.hash))
     void Promise.allSettled([import("./shop/Shop.svelte"), storeCode(), import("./state/cart.svelte.ts")]);
-  registerWorkerWhenQuiet();
+  registerWorker();
 }

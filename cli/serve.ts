@@ -32,11 +32,12 @@ function welcomeLines(
 ): string[] {
   const lines: string[] = [];
   const { address, network, invite } = server;
-  lines.push(`Tabring is at ${address.href}`);
   // Only a clone serves pages without --static. Programs read the other output, so its lines keep their order.
   const isBuiltInDemo = pages !== undefined && staticFolder === undefined;
   if (isBuiltInDemo)
-    lines.push('Open that address and press "Try it in one minute".', "", "For more tabs, phones or a class:");
+    // The link gives the start page the invite, so that its buttons lead to the shop that this server keeps.
+    lines.push(`Start here: ${linkAt(address, "#/start", invite)}`, 'Then press "Try it in one minute".', "");
+  lines.push(`Tabring is at ${address.href}`);
   if (pages !== undefined) lines.push(...inviteLines(server, isDemo(pages) ? "#/shop" : "./"));
   else {
     // The fragment includes the server's address, so it can be appended to the URL of any page.

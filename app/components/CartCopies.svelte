@@ -10,6 +10,8 @@
   let { cluster, cart, hints = [] }: Props = $props();
 
   const kept = $derived(cart.progress?.kept === "refused" ? undefined : cart.progress?.kept);
+  const safety = $derived(cluster.store?.safety);
+  const isInMailbox = $derived(cluster.status?.mailbox === "connected" && $safety?.state === "safe");
   const others = $derived(cart.progress?.nodes.filter((node) => node !== cluster.status?.node) ?? []);
 </script>
 
@@ -19,7 +21,7 @@
   {:else if kept === "page"}
     <p class="bad">Not saved yet: this device’s storage is full or blocked. Leave the tab open; it tries again.</p>
   {:else if kept !== undefined}
-    <p>✓ {others.length > 0 ? "Saved." : "Saved on this device."}</p>
+    <p>✓ {others.length > 0 || isInMailbox ? "Saved." : "Saved on this device."}</p>
   {/if}
   {#if others.length > 0}
     <p>
@@ -27,6 +29,8 @@
         ? " More copies follow when tabs are back."
         : ""}
     </p>
+  {:else if kept !== undefined && isInMailbox}
+    <p>✓ Copied to the server’s mailbox.</p>
   {:else if kept === "confirmed"}
     <p class="soft">No other tab was there to take a copy.</p>
   {:else if kept !== undefined}

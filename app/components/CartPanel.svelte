@@ -109,6 +109,11 @@
   {#if cart === undefined || !cart.opened}
     <p class="soft" role="status">Fetching the cart…</p>
   {:else}
+    {#if error !== undefined}
+      <p class="card fault small" role="alert" data-testid="cart-error" data-code={errorCode(error)}>
+        {errorWords(error)}
+      </p>
+    {/if}
     {#if !cart.known}
       <p class="small heed card" role="status" data-testid="cart-unread">
         What is in this cart cannot be read right now: {whyUnread}.
@@ -203,11 +208,6 @@
 
     <p class="small optional" role="status" data-testid="cart-notice">{noticeWords(cart)}</p>
     <CartCopies {cluster} {cart} {hints} />
-    {#if error !== undefined}
-      <p class="card fault small" role="alert" data-testid="cart-error" data-code={errorCode(error)}>
-        {errorWords(error)}
-      </p>
-    {/if}
 
     {#if !isOwn}<button data-testid="cart-own" onclick={() => switchTo(own)}>Back to your own cart</button>{/if}
     <form class="share tight" onsubmit={change}>

@@ -49,12 +49,14 @@
   <div>
     <h2 id="invite-title">Invite others</h2>
     <p class="small soft" data-testid="invite-reach">
+      {const role = $derived(
+        light ? "can shop, but keeps no share of the data" : "becomes a node, and keeps a share of the data",
+      )}
       {#if isNear}
-        Each tab of this browser that opens this link becomes a node. In another browser it finds nobody, because this
-        cluster has no server.
+        Each tab of this browser that opens this link {role}. In another browser it finds nobody, because this cluster
+        has no server.
       {:else}
-        Whoever opens this link becomes a node, a member that keeps a share of the data. The link contains the cluster’s
-        secret, so give it only to people you trust.
+        Whoever opens this link {role}. The link contains the cluster’s secret, so give it only to people you trust.
       {/if}
     </p>
   </div>
@@ -74,7 +76,7 @@
   {/if}
   <label class="check">
     <input type="checkbox" data-testid="invite-light" bind:checked={light} />
-    {isNear ? "A light client" : "For a phone"}: it can shop, but stores no data for others
+    {isNear ? "A light client" : "For a phone"}: it stores no data for others
   </label>
   <button data-testid="invite-copy" onclick={copy}>Copy the link</button>
   <p class="small optional" role="status">{told}</p>

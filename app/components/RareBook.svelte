@@ -33,7 +33,7 @@
     if (clicks < 2 && name !== undefined) void rare?.buy(name);
   }
 
-  function wordsOf({ outcome, number }: Purchase): string {
+  function wordsOf({ outcome, number, buyer }: Purchase): string {
     switch (outcome) {
       case "open":
         return rare?.fault === undefined
@@ -42,7 +42,9 @@
       case "won":
         return isMine ? "" : `You bought copy ${number}.`;
       case "lost":
-        return `You did not get copy ${number}: somebody else was first.`;
+        return copy?.number === number && copy.buyer === buyer
+          ? `This tab did not get copy ${number}: another tab with your name was first.`
+          : `You did not get copy ${number}: somebody else was first.`;
       case "refused":
         return `You did not get copy ${number}: the voters could not be reached. Nothing was bought.`;
       case "undone":

@@ -18,7 +18,7 @@
 
   function rename(event: SubmitEvent): void {
     event.preventDefault();
-    const name = wanted.trim();
+    const name = wanted.trim().normalize();
     refused = !session.rename(name);
     if (!refused) editing = false;
   }
@@ -32,7 +32,6 @@
         id="shopper-name"
         type="text"
         data-testid="shopper-input"
-        maxlength="24"
         autocomplete="off"
         placeholder={session.name}
         aria-invalid={refused}
@@ -41,8 +40,8 @@
       />
       <button class="primary" data-testid="shopper-save">That’s me</button>
       <button type="button" onclick={() => (editing = false)}>Cancel</button>
-      {#if refused}<p class="small" role="alert">1 to 24 letters and digits, please.</p>{/if}
     </form>
+    {#if refused}<p class="small" role="alert">A name has 1 to 24 characters.</p>{/if}
   {:else}
     <p>
       Hello, <strong data-testid="shopper-name">{desk.pupil?.name ?? session.name}</strong>.

@@ -3,7 +3,7 @@
   import { tick } from "svelte";
   import type { Difference } from "../../src/reconcile/cart-comparison.ts";
   import { defaultCartStrategy, type CartStrategy } from "../../src/reconcile/cart-names.ts";
-  import { type Quantities, quantitiesEqual } from "../../src/reconcile/quantities.ts";
+  import type { Quantities } from "../../src/reconcile/quantities.ts";
   import type { CartReports } from "../shop/ring/cart-reports.svelte.ts";
   import { labelOf } from "../shop/ring/cart-ring.ts";
   import { clockWords } from "../shop/ring/version-clock.ts";
@@ -30,14 +30,6 @@
 
   const readable = $derived(cart.versions.flatMap((version, i) => (version.cart === undefined ? [] : [i])));
   const nameOf = $derived(namedAmong(readable));
-  // Yjs is a third choice only where it gives a third result.
-  const outcomes = $derived(
-    (cart.comparison?.outcomes ?? []).filter(
-      ({ strategy, quantities }, _, all) =>
-        strategy !== "yjs" ||
-        all.every((other) => other.strategy === "yjs" || !quantitiesEqual(other.quantities, quantities)),
-    ),
-  );
 
   /** Moves the focus to the cart, because this panel disappears with the conflict. */
   function use(strategy: CartStrategy): void {
@@ -132,14 +124,14 @@
   </div>
   {#if cart.comparison !== undefined}
     {const comparison = $derived(cart.comparison)}
-    <h3>{outcomes.length === 2 ? "Two" : "Three"} ways to merge them (reconciliation)</h3>
+    <h3>Three ways to merge them (reconciliation)</h3>
     <p class="small">
       Choose “{MERGE_CHOICES[SUGGESTED]}” to see what Amazon’s carts did. If you keep shopping instead, the shop uses “{
         MERGE_CHOICES[defaultCartStrategy]
       }”.
     </p>
     <ul class="tiles" style:--tile="15rem">
-      {#each outcomes as outcome (outcome.strategy)}
+      {#each comparison.outcomes as outcome (outcome.strategy)}
         <li
           class={["card stack outcome", { suggested: outcome.strategy === SUGGESTED }]}
           data-testid="outcome"

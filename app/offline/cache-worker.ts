@@ -1,5 +1,6 @@
 /**
- * A service worker that lets the demo open while its server is down. It caches all files of its build, or none.
+ * A service worker that lets the demo open while its server is down. It caches the page when it is installed, and the
+ * other files of its build when a page asks. Until then, the browser's HTTP cache has the files that a page has loaded.
  *
  * The page is fetched network-first, so a reload gets the newest version. Other files have a content hash in their name
  * and are served from the cache. All other requests are left to the browser.
@@ -18,7 +19,7 @@ declare const self: {
   readonly registration: ServiceWorkerRegistration;
   readonly clients: { claim(): Promise<void> };
   skipWaiting(): Promise<void>;
-  addEventListener(type: "install" | "activate" | "fetch", listener: (event: WorkerEvent) => void): void;
+  addEventListener(type: "install" | "activate" | "message" | "fetch", listener: (event: WorkerEvent) => void): void;
 };
 /** Set by `offline-build.ts`. */
 declare const BUILD: { readonly hash: string; readonly files: readonly string[] };
@@ -35,10 +36,17 @@ async function install(): Promise<void> {
   const text = await page.text();
   if (!text.includes(BUILD.hash)) throw new Error("The server now serves a different build. Nothing was cached.");
   const cache = await caches.open(CACHE);
-  await cache.addAll(BUILD.files);
   // Cache a fresh response, because some hosts redirect index.html and a navigation cannot use a redirected one.
   await cache.put(PAGE, new Response(text, { headers: page.headers }));
   await self.skipWaiting();
+}
+
+let caching: Promise<void> | undefined;
+
+async function cacheBuild(): Promise<void> {
+  const cache = await caches.open(CACHE);
+  // `addAll` stores all files or none.
+  if ((await cache.match(BUILD.files[0]!, { ignoreVary: true })) === undefined) await cache.addAll(BUILD.files);
 }
 
 async function activate(): Promise<void> {
@@ -64,6 +72,9 @@ async function fileFor(request: Request): Promise<Response> {
 
 self.addEventListener("install", (event) => event.waitUntil(install()));
 self.addEventListener("activate", (event) => event.waitUntil(activate()));
+self.addEventListener("message", (event) =>
+  event.waitUntil((caching ??= cacheBuild().finally(() => (caching = undefined)))),
+);
 self.addEventListener("fetch", (event) => {
   const { request } = event;
   const address = request.url.replace(/[?#].*/, "");

@@ -11,6 +11,8 @@
   };
   let { step, isWaiting, follow, ending }: Props = $props();
 
+  let primary: HTMLButtonElement | undefined;
+
   const { stage, title, text, next, alternative } = $derived(step);
   const position = $derived([...STAGES, "came-back", "stayed-removed"].indexOf(stage));
 </script>
@@ -27,11 +29,17 @@
   </div>
   <!-- One element for all steps, and never `disabled`, so that it keeps the keyboard focus. -->
   <div class="offers">
-    <button class="primary" aria-disabled={isWaiting} onclick={() => (next === undefined ? ending.go() : follow(next))}>
+    <button
+      bind:this={primary}
+      class="primary"
+      aria-disabled={isWaiting}
+      onclick={() => (next === undefined ? ending.go() : follow(next))}
+    >
       {next?.label ?? ending.label}
     </button>
     {#if alternative !== undefined}
-      <button class="plain" onclick={() => follow(alternative)}>{alternative.label}</button>
+      <!-- This button disappears with its step, so it passes the focus on. -->
+      <button class="plain" onclick={() => (follow(alternative), primary?.focus())}>{alternative.label}</button>
     {/if}
   </div>
 </section>

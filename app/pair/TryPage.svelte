@@ -4,6 +4,7 @@
   import { rememberedInvites } from "../shared/remembered.ts";
   import { serverAnswers } from "../shared/server.ts";
   import { foundCluster } from "../start/found-cluster.ts";
+  import { serversShop } from "../start/servers-shop.ts";
   import Playground from "./Playground.svelte";
 
   let run = $state(0);
@@ -13,9 +14,9 @@
     ? { label: "Try it with real tabs", go: () => void openShop() }
     : { label: "Go on in the lab", go: () => void (location.hash = "#/lab") };
 
-  /** Returns to the shop that this browser opened last, or starts a new one. */
+  /** Opens the server's shop, or else the one that this browser opened last, or else a new one. */
   async function openShop(): Promise<void> {
-    const [known] = await rememberedInvites();
+    const known = serversShop() ?? (await rememberedInvites())[0];
     if (known !== undefined) location.hash = fragmentOf(known);
     else if (isSecureContext) location.hash = fragmentOf(foundCluster({ sameBrowser: !(await serverAnswers()) }));
     else needsInvite = true;

@@ -5,6 +5,7 @@
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Book } from "./books.ts";
+  import { cartAtCut } from "./cart-at-cut.ts";
   import { STEP_COUNT, nextStep } from "./guide.ts";
   import { CartWatch } from "./ring/cart-watch.svelte.ts";
   import RingPanel from "./ring/RingPanel.svelte";
@@ -64,6 +65,8 @@
   let loadError = $state.raw<unknown>();
 
   const cartKey = $derived(cart === undefined || cart.id === "" ? undefined : `carts/${cart.id}`);
+  const linkedCart = $derived(invite.cart);
+  const isWhole = $derived(cluster.cuts === "none" && cluster.status?.state === "online");
   const stopped = $derived(cluster.stopped);
   const notice = $derived(accessNotice(cluster.status?.guest, PUPIL));
   const running = $derived(
@@ -78,7 +81,9 @@
   const copies = $derived(cart?.copies ?? 0);
   const contents = $derived(JSON.stringify([...(cart?.items ?? [])]));
   const isCartOpen = $derived(cart?.opened === true);
-  const atCut = $derived(cut === "none" || !isCartOpen ? undefined : untrack(() => ({ copies, contents })));
+  const atCut = $derived(
+    isCartOpen ? cartAtCut(name, cart!.id, cut !== "none", () => untrack(() => ({ copies, contents }))) : undefined,
+  );
   /** Light clients appear in no list of nodes, so they cannot tell whether the other tab is still open. */
   const hasOtherTab = $derived(
     cluster.hasMetTab &&
@@ -133,6 +138,14 @@
   $effect(() => {
     if (running !== undefined && cartKey !== undefined) return watch.follow(running, cartKey);
     return undefined;
+  });
+  $effect(() => {
+    // Browsers do not reload the page when a pasted link differs only after the "#".
+    if (linkedCart !== undefined) untrack(() => cart && switchTo(linkedCart));
+  });
+  $effect(() => {
+    // A refusal is about the nodes that could be reached at the time.
+    if (cut === "none" && isWhole) untrack(() => cart?.forgetRefusal());
   });
 
   /** Loads the cart separately, because it needs Yjs and would delay the first view of the shop. */
@@ -246,8 +259,13 @@
       <section class="card heed stack" data-testid="cluster-waiting">
         <h2>Waiting for the other tabs</h2>
         <p>
-          None of the tabs that share this shop (its cluster) answers yet. Open another of its tabs, or check that the
-          link is right. This page continues by itself.
+          {#if cluster.status?.seed === "connecting"}
+            This device cannot reach the server. Check its connection, or start the server again.
+          {:else}
+            None of the tabs that share this shop (its cluster) answers yet. Open another of its tabs, or check that the
+            link is right.
+          {/if}
+          This page continues by itself.
           {#if invite.sameBrowser}
             This cluster has no server. It can be joined only in the one browser where it was started.
           {/if}
@@ -439,6 +457,8 @@
     .to-cart {
       display: block;
       position: fixed;
+      /* Above the ring, which sticks to the window. */
+      z-index: 3;
       right: var(--gap);
       bottom: var(--gap);
       border-color: var(--act);

@@ -11,6 +11,7 @@
   import { isOwnAddress, serverAnswers } from "../shared/server.ts";
   import { count, errorWords } from "../shared/words.ts";
   import { foundCluster } from "./found-cluster.ts";
+  import { serversShop } from "./servers-shop.ts";
   import TabsFigure from "./TabsFigure.svelte";
 
   let { open, fault }: { open: (invite: Invite) => void; fault: string | undefined } = $props();
@@ -34,7 +35,7 @@
   const serverCheck = serverAnswers().then((answers) => (hasServer = answers));
 
   async function openShop(): Promise<void> {
-    open(foundCluster((await serverCheck) ? {} : { sameBrowser: true }));
+    open(serversShop() ?? foundCluster((await serverCheck) ? {} : { sameBrowser: true }));
   }
 
   function mayTeach({ cluster, grant }: Invite): boolean {

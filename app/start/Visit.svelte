@@ -36,7 +36,7 @@
   /** A student's node that stores data for others must keep running during a task, so its shop is only hidden. */
   const member = $derived(seat !== undefined && !isLight(seat.invite) ? seat.invite : undefined);
   const shopInvite = $derived(joins || invite?.view || invite?.class === "teacher" ? undefined : (invite ?? member));
-  /** The cart in the link only decides how a visit starts. It does not reopen a shop that is open. */
+  /** A link that differs only in its cart does not reopen a shop that is open. */
   const nameOf = ({ cluster, secret, grant }: Invite): string => `${cluster} ${grant ?? secret}`;
   const teaches = (one: Invite): boolean => one.class === "teacher" && one.grant === undefined;
 

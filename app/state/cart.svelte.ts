@@ -190,7 +190,13 @@ export class CartState {
 
   setQuorum(name: "r" | "w", nodes: number | undefined): void {
     this.quorums = { ...this.quorums, [name]: nodes };
+    if (name === "w") this.forgetRefusal();
     this.#rereader.wake();
+  }
+
+  /** Stops saying that the last change has missed the chosen W. */
+  forgetRefusal(): void {
+    if (this.progress?.kept === "refused") this.progress = undefined;
   }
 
   /** Reads the cart because the visitor has asked for it. */

@@ -13,7 +13,7 @@ test("books, shelves and sessions survive encoding", () => {
 });
 
 test("anything else is refused with a named error", async () => {
-  const bad = ["", "{}", "[]", "null", '{"name":"<b>","at":1}', '{"name":"ada","at":1,"more":2}', '{"__proto__":{}}'];
+  const bad = ["", "{}", "[]", "null", '{"name":"","at":1}', '{"name":"ada","at":1,"more":2}', '{"__proto__":{}}'];
   for (const codec of [bookCodec, shelfCodec, markerCodec, sessionCodec]) {
     for (const text of bad) expect(() => codec.decode(new TextEncoder().encode(text)), text).toThrow(TabringError);
     await fc.assert(

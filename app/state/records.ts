@@ -3,7 +3,7 @@
 import * as v from "valibot";
 import type { Codec } from "../../src/client/api.ts";
 import { MalformedMessageError } from "../../src/base/errors.ts";
-import { isItemId, isShopperName } from "../../src/reconcile/cart-names.ts";
+import { isItemId } from "../../src/reconcile/cart-names.ts";
 import type { Book } from "../shop/books.ts";
 
 const itemId = v.pipe(v.string(), v.check(isItemId));
@@ -26,7 +26,7 @@ const shelfSchema = v.strictObject({
 const markerSchema = v.strictObject({ shelves: v.pipe(v.array(itemId), v.maxLength(50)), books: v.number() });
 
 const sessionSchema = v.strictObject({
-  name: v.pipe(v.string(), v.check(isShopperName)),
+  name: v.pipe(v.string(), v.check(isSessionName)),
   /** The book that was looked at last. */
   lastBook: v.optional(itemId),
   /** Wall-clock time, in milliseconds since 1970. */
@@ -56,3 +56,8 @@ export const bookCodec: Codec<Book> = jsonOf("book", bookSchema);
 export const shelfCodec: Codec<StoredShelf> = jsonOf("shelf", shelfSchema);
 export const markerCodec: Codec<Marker> = jsonOf("catalogue marker", markerSchema);
 export const sessionCodec: Codec<Session> = jsonOf("shopper's session", sessionSchema);
+
+/** A name as people write it. A cart's signature allows fewer characters, and is derived from it. */
+export function isSessionName(text: string): boolean {
+  return /^[^\p{Cc}\p{Cs}]{1,24}$/u.test(text);
+}

@@ -6,12 +6,11 @@
 
 import type { Bucket, Store } from "../../src/client/api.ts";
 import { QuorumError } from "../../src/base/errors.ts";
-import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { lastWriteWins } from "../../src/reconcile/last-write-wins.ts";
 import { generateLetters } from "../shared/invite.ts";
 import { rememberTabFact, tabFact } from "../shared/remembered.ts";
 import { pause } from "./waiting.ts";
-import { sessionCodec, type Session } from "./records.ts";
+import { isSessionName, sessionCodec, type Session } from "./records.ts";
 
 const RETRY_MS = 1_000;
 // prettier-ignore
@@ -67,7 +66,7 @@ export class SessionState {
 
   /** Returns false if the name is not allowed. */
   rename(name: string): boolean {
-    if (!isShopperName(name)) return false;
+    if (!isSessionName(name)) return false;
     this.name = name;
     this.greeting = undefined;
     this.lastBook = undefined;
@@ -96,7 +95,7 @@ export class SessionState {
 /** The tab's previous shopper name, or a random one out of 671 million. */
 export function shopperOf(cluster: string): string {
   const known = tabFact(cluster, "shopper");
-  if (known !== undefined && isShopperName(known)) return known;
+  if (known !== undefined && isSessionName(known)) return known;
   const name = `${NAMES[Math.floor(Math.random() * NAMES.length)]!}-${generateLetters(5)}`;
   rememberTabFact(cluster, "shopper", name);
   return name;

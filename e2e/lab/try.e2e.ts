@@ -117,6 +117,15 @@ test("a visitor who ignores the guide is followed by it, and axe finds nothing @
   await expect(button(page, "Cut link between A and C")).toBeVisible();
 });
 
+test("the second merge passes the keyboard focus on", async ({ openPage }) => {
+  const page = await openPage("#/try");
+  const next = page.getByTestId("try-guide").getByRole("button").first();
+  for (const label of ["Cut C", "Remove Emma", "Add Ulysses", "Heal"]) await next.filter({ hasText: label }).click();
+  await button(page, "Merge, respecting removals").press("Enter");
+  await expect(button(page, "Merge, respecting removals")).toBeHidden();
+  await expect(next).toBeFocused();
+});
+
 test("the Enter key alone follows the guide to its end, which opens the shop in a real tab", async ({ openPage }) => {
   const page = await openPage("#/try");
   const next = page.getByTestId("try-guide").getByRole("button").first();

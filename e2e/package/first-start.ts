@@ -27,7 +27,7 @@ export async function checkFirstStart(clone: string): Promise<void> {
   try {
     await Promise.race([started, closed]);
     assert(!child.killed, `The demo did not start within ${COMMAND_MS_MAX / 1000} s:\n${output}`);
-    const address = /^Tabring is at (\S+)\nOpen that address/m.exec(output)?.[1];
+    const address = /^Start here: (\S+?)#\/start\?\S*secret=/m.exec(output)?.[1];
     assert(address !== undefined, `Check DEMO_PACKAGES in tool/packages.mjs. The demo did not start:\n${output}`);
     assert.doesNotMatch(output, /EBADENGINE|deprecat/i);
     assert.match(await (await fetch(address)).text(), /<title>Tabring/);

@@ -19,7 +19,7 @@ test("a shop from the start page survives its closed tabs, and a new device find
   await first.goto(link);
   await first.getByTestId("add-to-cart").first().click();
   await expect(first.getByTestId("cart-item")).toHaveCount(1);
-  await expect.poll(() => first.evaluate(() => window.tabring!.store.safety.current.state)).toBe("safe");
+  await expect(first.getByTestId("cart-kept")).toContainText("Copied to the server’s mailbox");
   await first.context().close();
   await tabring.server.restart();
 

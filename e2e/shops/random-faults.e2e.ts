@@ -5,6 +5,7 @@
 
 import { type ActionContext, type Device, expect, test } from "../../playwright/index.ts";
 import { QUANTITY_MAX } from "../../src/reconcile/cart-names.ts";
+import { expectCachedBuild } from "../support/cached-build.ts";
 import { SHOP } from "../support/devices.ts";
 import { PATIENT } from "./shop-page.ts";
 
@@ -23,7 +24,7 @@ test("under random faults, a shared cart loses no saved addition and counts none
   for (const name of ["ada", "bela", "chidi"]) {
     const { page } = await tabring.device(name, { link: `${tabring.link}&cart=shared` });
     await expect(page.getByTestId("add-to-cart").first()).toBeEnabled(PATIENT);
-    await page.evaluate(async () => void (await navigator.serviceWorker.ready));
+    await expectCachedBuild(page);
   }
   const books = (await dataOf(tabring.devices[0]!, "book")).map(({ book }) => book!);
   const clicked: string[] = [];

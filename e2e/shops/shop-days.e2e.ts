@@ -8,9 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type Browser, chromium, expect, test } from "@playwright/test";
+import { expectCachedBuild } from "../support/cached-build.ts";
 import { briefLaunch } from "../support/browser.ts";
 import { DiskCluster, ServerProcess } from "../support/disk-cluster.ts";
-import { type Tab, Tabs, waitUntil } from "../support/tabs.ts";
+import { type Tab, Tabs } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";
 import { add, booksOf, click, inCart, kept, PATIENT, portray } from "./shop-page.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
@@ -161,9 +162,7 @@ test("the next day one tab reads books and cart beside the server, and shows hin
 test("without the server a reload opens the cached shop, which later says that it is out of date @full", async () => {
   const [tab] = laptop.tabs as [Tab];
   const { page } = tab;
-  await waitUntil(() => page.evaluate(() => navigator.serviceWorker.controller !== null), {
-    what: "the shop is cached",
-  });
+  await expectCachedBuild(page);
   await laptop.server.kill();
   await (await laptop.context.newCDPSession(page)).send("Network.clearBrowserCache");
   await tab.reload();

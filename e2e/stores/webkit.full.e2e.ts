@@ -3,6 +3,7 @@
 import { expect, test } from "../../playwright/index.ts";
 import { addBook, divideAndMergeCart, expectCart, expectCount, openShops } from "../shops/divided-cart.ts";
 import { add, booksOf, inCart, kept } from "../shops/shop-page.ts";
+import { expectCachedBuild } from "../support/cached-build.ts";
 import { SHOP } from "../support/devices.ts";
 import { openDiskCluster } from "../support/disk-cluster.ts";
 import { launch } from "../support/driven-browser.ts";
@@ -45,7 +46,7 @@ else {
       });
       expect((await ada.get("notes/large")).values[0]).toHaveLength(500_000);
 
-      await expect.poll(() => webkit.page.evaluate(() => navigator.serviceWorker.controller !== null), LONG).toBe(true);
+      await expectCachedBuild(webkit.page, LONG.timeout);
       for (const tab of [...cluster.tabs]) await cluster.closeTab(tab);
       await cluster.server.kill();
       await webkit.reload();

@@ -14,6 +14,7 @@ export class CartWatch {
   readonly story = new Story();
   reports: CartReports | undefined = $state.raw();
   readonly #cluster: ClusterState;
+  #key: string | undefined;
 
   /** Must be called while a component initializes. */
   constructor(cluster: ClusterState) {
@@ -37,7 +38,10 @@ export class CartWatch {
 
   /** Collects the reports on the key until the returned function is called. */
   follow(store: Store, key: string): () => void {
-    const reports = (this.reports = new CartReports(store.status.node, this.story.tell));
+    if (key !== (this.#key ?? key)) this.story.clear();
+    this.#key = key;
+    const tell: Story["tell"] = (happening) => void (key === this.#key && this.story.tell(happening));
+    const reports = (this.reports = new CartReports(store.status.node, tell));
     const follower = followKey(store, key, (node, report) => reports.onReport(node, report));
     const timer = setInterval(() => document.hidden || follower.refresh(), REFRESH_MS);
     return () => {

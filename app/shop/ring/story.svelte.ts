@@ -15,6 +15,10 @@ interface Entry {
 const isVisitors = ({ kind }: Happening): boolean =>
   ["write", "other-write", "read", "stale", "cut", "link-cut", "healed"].includes(kind);
 
+/** A refusal stays until the visitor does something else, because it is the only answer to their request. */
+const isRefusal = (happening: Happening | undefined): boolean =>
+  happening !== undefined && "outcome" in happening && happening.outcome === "refused";
+
 export class Story {
   entries: readonly Entry[] = $state.raw([]);
   /** True while nothing has happened for a while, and the visitor has not gone back to an entry. */
@@ -40,8 +44,17 @@ export class Story {
     }
     const number = (this.entries.at(-1)?.number ?? 0) + 1;
     this.entries = [...this.entries, { number, happening }].slice(-ENTRIES_MAX);
-    if (this.#timer === undefined || isVisitors(happening)) this.#show(number);
+    const isHeld = this.#timer !== undefined || isRefusal(this.current?.happening);
+    if (!isHeld || isVisitors(happening)) this.#show(number);
   };
+
+  /** The entries are about one cart. */
+  clear(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.entries = [];
+    this.isResting = true;
+  }
 
   /** The entry then stays until something new happens. */
   step(by: 1 | -1): void {
@@ -59,6 +72,7 @@ export class Story {
     this.#timer = setTimeout(() => {
       const last = this.entries.at(-1)!.number;
       this.#timer = undefined;
+      if (isRefusal(this.current?.happening)) return;
       if (number < last) this.#show(Math.max(number + 1, last + 1 - WAITING_MAX));
       else this.isResting = true;
     }, HOLD_MS);
