@@ -52,12 +52,15 @@ async function portray(page: Page, name: string, part: string): Promise<void> {
   for (const viewport of [PHONE, DESKTOP]) {
     await page.setViewportSize(viewport);
     await page.emulateMedia({ colorScheme: viewport === PHONE ? "dark" : "light" });
-    await page.getByTestId(part).first().scrollIntoViewIfNeeded();
+    await page
+      .getByTestId(part)
+      .first()
+      .evaluate((element) => element.scrollIntoView());
     await page.screenshot({ path: `test-results/shop/${name}-${viewport.width}.png`, animations: "disabled" });
   }
 }
 
-test("the first link leads to the server's shop, where a refused write and three merges are told", async ({
+test("the first link leads to the server's shop, where a refused write and three merges are told @smoke", async ({
   tabring,
   browser,
 }) => {
@@ -79,7 +82,7 @@ test("the first link leads to the server's shop, where a refused write and three
     await expect(sentence).toContainText(/Write refused.* not undone at (A and S|S and A)/);
     await expect(first.locator("[data-testid=ring-message][data-kind=reply]").first()).toBeAttached();
     await expect(first.getByTestId("cart-hint")).toHaveText([/A copy for .*B.* waits/]);
-    await portray(first, "refused", "ring-panel");
+    await portray(first, "refused", "home");
   });
 
   await test.step("the guide keeps its step when the tab that is cut off reloads", async () => {
@@ -100,7 +103,7 @@ test("the first link leads to the server's shop, where a refused write and three
       "Leave removed books out",
       "Merge with Yjs",
     ]);
-    await portray(first, "merges", "reconcile-yjs");
+    await portray(first, "merges", "siblings");
   });
 
   await test.step("another cart has its own story, also when its link is pasted into the open tab", async () => {
@@ -163,4 +166,17 @@ test("on a phone, names and invites are taken as they are, and an offline page b
     });
   await offline.setViewportSize({ width: 390, height: 660 });
   await expect.poll(isOnTop).toBe(true);
+});
+
+test("a tab that loses the last copy to a tab with the same name says so @long", async ({ tabring, browser }) => {
+  const tabs = await twoTabs(tabring, browser);
+  await press(tabs[0], "Open the glass case");
+  for (const page of tabs) {
+    await expect(page.getByTestId("rare-state")).toContainText("is on the shelf");
+    // Neither tab may hear of the other's purchase before it makes its own.
+    await page.evaluate(() => window.tabring!.store.faults.addLatency(500));
+  }
+  await Promise.all(tabs.map((page) => page.getByTestId("rare-buy").dispatchEvent("click")));
+  const texts = () => Promise.all(tabs.map((page) => page.getByTestId("rare-state").innerText()));
+  await expect.poll(texts).toContainEqual(expect.stringContaining("another tab with your name was first"));
 });

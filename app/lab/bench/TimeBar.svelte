@@ -105,4 +105,11 @@
   select {
     padding: 0 var(--gap-s);
   }
+  /* The buttons and the clock must fit on one line of a phone. */
+  @media (max-width: 40rem) {
+    button {
+      min-width: var(--touch);
+      padding-inline: var(--gap-s);
+    }
+  }
 </style>

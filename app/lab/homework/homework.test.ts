@@ -175,10 +175,10 @@ describe("the results", () => {
   const counted = (...entries: Entry[]) => rowsOf(homework, entries).filter(({ counts }) => counts);
 
   test("count a student's latest hand-in, in whichever order they were added, and name the other totals", () => {
-    const entries = [entryOf("late", at(2e12), 1), entryOf("early", at(1e12, { ...student, name: "Other" }), 0)];
+    const entries = [entryOf("late", at(2e12), 1), entryOf("early", at(1e12, { ...student, name: "Li" }), 0)];
     for (const order of [entries, entries.toReversed()])
       expect(counted(...order)).toMatchObject([
-        { entry: { from: "late" }, total: 2, notes: ["Of 2 hand-ins, the latest counts. Otherwise: 0 as Other."] },
+        { entry: { from: "late" }, total: 2, notes: ["Of 2 hand-ins, the latest counts. Otherwise: 0 as Li."] },
       ]);
     expect(csvRowsOf(homework, counted(...entries))[1]!.at(-1)).toMatch(/^2033-05-1\d \d\d:\d\d$/);
   });
