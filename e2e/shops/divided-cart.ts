@@ -140,7 +140,7 @@ export async function divideAndMergeCart(tabs: readonly Shop[], options: StoryOp
   const outcome = (strategy: string): string => `${byId("outcome")}[data-strategy=${strategy}] .items`;
   await expectCount(emil, `${outcome("union")} [data-book="${first}"]`, 1);
   await expectCount(emil, `${outcome("observed-remove")} [data-book="${first}"]`, 0);
-  await expectCount(emil, outcome("yjs"), 0);
+  await expectCount(emil, `${outcome("yjs")} [data-book="${second}"]`, 1);
 
   await clickIn(emil.page, byId("reconcile-observed-remove"));
   for (const tab of tabs) {

@@ -90,7 +90,8 @@ test("the first link leads to the server's shop, where a refused write and three
     await second.getByTestId("cart-remove").click();
     await expect(second.getByTestId("cart")).toHaveAttribute("data-kept", /device|one/);
     await second.reload();
-    await expect(second.getByTestId("cart-empty")).toBeVisible();
+    await expect(second.getByTestId("cart")).toHaveAttribute("data-opened", "true");
+    await expect(second.getByTestId("cart-item")).toHaveCount(0);
     await expect(second.getByTestId("guide")).toContainText("4 of 5: Also add a different book");
     await expect(sentence).toContainText("Write refused");
   });

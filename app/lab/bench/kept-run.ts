@@ -1,4 +1,4 @@
-/** Keeps the free lab's run in its entry of the browser's history, so that a reload and the Back button return to it. */
+/** Keeps the free lab's run in its history entry, so that a reload and the Back button return to it. */
 
 import type { RunLink } from "../model/time/run-link.ts";
 import type { LabSession } from "../session.svelte.ts";

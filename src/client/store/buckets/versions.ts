@@ -53,7 +53,7 @@ export function hasGuestValue(versions: readonly Version[]): boolean {
   return versions.some(({ author, value }) => author !== undefined && value !== null);
 }
 
-/** A value that has expired was not deleted by anybody, and a guess was made in the belief that the key has no value. */
+/** Nobody has deleted a value that has expired, and a guess was made in the belief that the key has no value. */
 export function hasRivalDelete(versions: readonly (Version & { readonly expiresAt?: number })[]): boolean {
   const isRival = (deleted: Version) =>
     versions.some((one) => one.value !== null && guessedAt(one) <= guessedAt(deleted));
