@@ -4,7 +4,6 @@
   import { fragmentOfPlace, labPlaceIn } from "./lab/place.ts";
   import type { OpenStore } from "./state/cluster.svelte.ts";
   import Loaded from "./components/Loaded.svelte";
-  import { takeStartLink } from "./start/servers-shop.ts";
 
   let { openStore }: { openStore: OpenStore } = $props();
 
@@ -20,7 +19,7 @@
   const needsNoInvite = $derived(isTry || labPlace !== undefined);
 
   async function follow(): Promise<void> {
-    takeStartLink();
+    if (location.hash.startsWith("#/start?")) (await import("./start/servers-shop.ts")).takeStartLink();
     hash = location.hash;
     if (visits || !needsNoInvite || (await hasSeats())) visits = true;
   }

@@ -7,9 +7,9 @@
 import { type Invite, fragmentOf, parseInvite } from "../shared/invite.ts";
 import { rememberTabFact, tabFact } from "../shared/tab-facts.ts";
 
-/** Takes the invite out of the address bar, if that has the start link. A damaged link stays, and is reported. */
+/** Takes the start link's invite out of the address bar. A damaged link stays, and is reported. */
 export function takeStartLink(): void {
-  const invite = location.hash.startsWith("#/start?") ? parseInvite(location.hash) : undefined;
+  const invite = parseInvite(location.hash);
   if (invite === undefined) return;
   rememberTabFact("", "servers-shop", fragmentOf(invite));
   history.replaceState(null, "", "#/");

@@ -9,7 +9,7 @@
   import { LabError } from "../model/worlds/world.ts";
   import { unitOf } from "../course/units.ts";
   import Frame from "./Frame.svelte";
-  import { keepRun, keptRun } from "./kept-run.ts";
+  import { keepRun, keptRun } from "./kept-run.svelte.ts";
   import type { Drawing } from "./node-tags.ts";
   import Narration from "./Narration.svelte";
   import PanelTabs from "../panels/PanelTabs.svelte";

@@ -18,7 +18,8 @@ export const keptRun = (): Kept["shown"] => kept()?.shown;
 /** Returns a function that stops it. */
 export function keepRun(session: LabSession): () => void {
   const visit = Math.random();
-  const write = (shown: Kept["shown"]) => history.replaceState({ labRun: { visit, shown } satisfies Kept }, "");
+  // An action may hold a panel's reactive array, which cannot be cloned.
+  const write = (shown: Kept["shown"]) => history.replaceState($state.snapshot({ labRun: { visit, shown } }), "");
   write(keptRun());
   // The browser has moved to another entry by the time that this page is removed.
   const save = () => session.touched && kept()?.visit === visit && write({ link: session.link!, key: session.key });
