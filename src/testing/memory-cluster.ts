@@ -10,7 +10,10 @@ import { MemoryNodes, nodeId, randomBytes } from "./memory-nodes.ts";
 export { nodeId };
 
 type NodeConfig = Partial<
-  Pick<Config, "history" | "removeAfterMs" | "reapAfterMs" | "dormantAfterMs" | "dormantMax" | "copyBytesMax">
+  Pick<
+    Config,
+    "capacity" | "history" | "removeAfterMs" | "reapAfterMs" | "dormantAfterMs" | "dormantMax" | "copyBytesMax"
+  >
 >;
 
 export class MemoryCluster extends MemoryNodes {

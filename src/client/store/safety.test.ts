@@ -92,3 +92,17 @@ test("a guest's work is safe once the server has it", async () => {
   await guest.bucket("cards").put("a", 1);
   expect([guest.safety.current.state, server.safety.current.state]).toEqual(["safe", "safe"]);
 });
+
+test("a founder without capacity does not make the first tab's work safe while it hands over", async () => {
+  const config = { capacity: 0 };
+  const cluster = new MemoryCluster("board", {}, config);
+  await cluster.open(1);
+  config.capacity = 1;
+  const store = await cluster.clock.during(cluster.start(2));
+  const states = watch(store);
+  await cluster.clock.during(store.bucket("cards").put("a", 1));
+  await cluster.clock.pass(10_000);
+  expect(states).not.toContain("safe");
+  expect(states.at(-1)).toBe("device-only");
+  await cluster.close();
+});

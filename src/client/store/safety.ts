@@ -73,9 +73,9 @@ export class SafetyWatch {
 
   /** The answer must also be right after an offline reload, when nobody can be asked. */
   #noteCopies(): void {
-    const { contact, facts } = this.#device;
+    const { facts } = this.#device;
     const isElsewhere = this.#mailbox.isDeposited || this.#hasOtherDevice;
-    const isOnlyHere = contact.state === "only-device" || this.#mailbox.isRead || this.#mailbox.state === "deleted";
+    const isOnlyHere = this.#isOnlyDevice || this.#mailbox.isRead || this.#mailbox.state === "deleted";
     if (isElsewhere || isOnlyHere) facts.set("only-here", !isElsewhere);
   }
 
@@ -123,12 +123,20 @@ export class SafetyWatch {
     return this.#host.driver().sums(1)[0] !== 0;
   }
 
-  /** Whether a reachable node on another device has finished copying data. */
+  /** A server that does not keep data is a peer only until its first tab has taken its partitions over. */
+  get #isOnlyDevice(): boolean {
+    const { links, view, state } = this.#device.contact;
+    if (state !== "peers" || view === undefined) return state === "only-device";
+    return remainingMembers(view).every(({ node, capacity }) => capacity === 0 || links.isHere(node));
+  }
+
+  /** Whether a reachable node on another device has finished copying data, and is not about to drop it. */
   get #hasOtherDevice(): boolean {
     const { links, view, state } = this.#device.contact;
     return [...(state === "only-device" || view === undefined ? [] : links.reachable)].some((node) => {
       const member = memberOf(view!, node);
-      return member !== undefined && !links.isHere(node) && (isKeeper(member) || member.holders.some(Boolean));
+      if (member === undefined || member.capacity === 0 || links.isHere(node)) return false;
+      return isKeeper(member) || member.holders.some(Boolean);
     });
   }
 
