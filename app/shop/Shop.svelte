@@ -66,7 +66,7 @@
 
   const cartKey = $derived(cart === undefined || cart.id === "" ? undefined : `carts/${cart.id}`);
   const linkedCart = $derived(invite.cart);
-  const isWhole = $derived(cluster.cuts === "none" && cluster.status?.state === "online");
+  const isOnline = $derived(cluster.status?.state === "online");
   const stopped = $derived(cluster.stopped);
   const notice = $derived(accessNotice(cluster.status?.guest, PUPIL));
   const running = $derived(
@@ -145,7 +145,7 @@
   });
   $effect(() => {
     // A refusal is about the nodes that could be reached at the time.
-    if (cut === "none" && isWhole) untrack(() => cart?.forgetRefusal());
+    if (cut === "none" && isOnline) untrack(() => cart?.forgetRefusal());
   });
 
   /** Loads the cart separately, because it needs Yjs and would delay the first view of the shop. */

@@ -15,7 +15,7 @@ const kept = (): Kept | undefined => (history.state as { labRun?: Kept } | null)
 
 export const keptRun = (): Kept["shown"] => kept()?.shown;
 
-/** Returns a function that stops it. */
+/** Saves the session's run regularly and before a navigation, until the returned function is called. */
 export function keepRun(session: LabSession): () => void {
   const visit = Math.random();
   // An action may hold a panel's reactive array, which cannot be cloned.

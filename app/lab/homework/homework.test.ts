@@ -18,6 +18,7 @@ import {
 } from "./homework.ts";
 import { markAssignment } from "./mark.ts";
 import { type Entry, csvRowsOf, rowsOf } from "./results.ts";
+import { isSameName } from "./student-names.ts";
 import { TASK_KINDS, exerciseOf } from "./tasks.ts";
 import { rightChoices, runFor } from "./testing/answers.ts";
 import released from "./testing/release-0.4.0.json" with { type: "json" };
@@ -237,6 +238,7 @@ test("a mistyped number takes nothing from its owner, and the lecturer can assig
   }) as [Entry, Entry];
   const counted = (entries: Entry[], roster?: (typeof student)[]) =>
     rowsOf(homework, entries, roster).flatMap(({ counts, number, entry }) => (counts ? `${number} ${entry.from}` : []));
+  expect(["Anna M.", "Anna S."].map((name) => isSameName(name, "Meier, Anna"))).toEqual([true, false]);
   expect(counted([own, typo])).toEqual(["007 Anna Meier", "007 Anna Schmidt"]);
   const roster = [
     { number: "007", name: "Meier, Anna" },

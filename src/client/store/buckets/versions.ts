@@ -53,7 +53,10 @@ export function hasGuestValue(versions: readonly Version[]): boolean {
   return versions.some(({ author, value }) => author !== undefined && value !== null);
 }
 
-/** Nobody has deleted a value that has expired, and a guess was made in the belief that the key has no value. */
+/**
+ * Whether a delete is concurrent with one of the values. An expired value is not a delete. A guess does not count as a
+ * value, because its writer assumed that the key had none.
+ */
 export function hasRivalDelete(versions: readonly (Version & { readonly expiresAt?: number })[]): boolean {
   const isRival = (deleted: Version) =>
     versions.some((one) => one.value !== null && guessedAt(one) <= guessedAt(deleted));
