@@ -1,7 +1,8 @@
 <!-- Every answer of a group with the student's name. Collapsed by default, because the page is projected. -->
 <script lang="ts">
   import Table from "../components/Table.svelte";
-  import { type Question, ballotOf, isCorrect, markingOf, tasksByPopularity } from "./marking.ts";
+  import { ballotOf } from "./ballots.ts";
+  import { type Question, isCorrect, markingOf, tasksByPopularity } from "./marking.ts";
   import type { OwnQuestions } from "./own-question.ts";
   import type { ListedPupil } from "./teacher-state.svelte.ts";
 

@@ -6,7 +6,7 @@
   import { labPlaceIn } from "../lab/place.ts";
   import { md5Hex } from "../state/hash.ts";
   import type { ShownHistory } from "./HistoryBoard.svelte";
-  import { ballotOf } from "./marking.ts";
+  import { ballotOf } from "./ballots.ts";
   import type { ListedPupil, TeacherState } from "./teacher-state.svelte.ts";
   import WallText from "./WallText.svelte";
 

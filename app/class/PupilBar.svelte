@@ -142,6 +142,8 @@
         Your teacher’s page does not answer. You can work on.
       {:else if me.now === undefined}
         Looking for your class…
+      {:else if me.isLate(place, round)}
+        Your last vote arrived after the answer was revealed, so it does not count.
       {:else if delivery !== undefined}
         {DELIVERY_WORDS[delivery]}
       {:else if task === undefined}

@@ -1,6 +1,7 @@
 <!-- Who is present and who has answered. The whole class can see this, so it does not show who voted how. -->
 <script lang="ts">
-  import { type Question, ballotOf, isCorrect } from "./marking.ts";
+  import { ballotOf } from "./ballots.ts";
+  import { type Question, isCorrect } from "./marking.ts";
   import type { Pupil } from "./pupil.ts";
   import type { TeacherState } from "./teacher-state.svelte.ts";
 

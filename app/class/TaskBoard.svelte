@@ -5,7 +5,8 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import { unbroken } from "../lab/lessons/lesson.ts";
-  import { type Marking, ballotOf, isCorrect } from "./marking.ts";
+  import { ballotOf } from "./ballots.ts";
+  import { type Marking, isCorrect } from "./marking.ts";
   import type { Pupil } from "./pupil.ts";
   import TaskStage from "./TaskStage.svelte";
   import type { TeacherState } from "./teacher-state.svelte.ts";
@@ -70,7 +71,7 @@
 
     {#snippet controls()}
       {#if !isRevealed || !isLast}
-        <button class="primary" data-testid="teach-step" onclick={step}>
+        <button class="primary" data-testid="teach-step" disabled={room.list === "loading"} onclick={step}>
           {isRevealed ? "Next question" : question.solution === undefined ? "End the vote" : "Reveal the answer"}
         </button>
       {/if}

@@ -1,6 +1,7 @@
 <!-- The first and the last vote of one round side by side, without names. The right answer is marked once revealed. -->
 <script lang="ts">
-  import { type Ballot, type Question, tally } from "./marking.ts";
+  import type { Ballot } from "./ballots.ts";
+  import { type Question, tally } from "./marking.ts";
 
   let { question, ballots, isRevealed }: { question: Question; ballots: readonly Ballot[]; isRevealed: boolean } =
     $props();

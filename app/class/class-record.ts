@@ -3,6 +3,7 @@
  * - `class/now`: the current task, and whether the teacher has paused the class. Among concurrent states, the highest
  *   sequence number wins.
  * - `class/hold`: the round on the projector, and which results the teacher holds back.
+ * - `closed/GROUP/HASH`: the votes that counted when the rounds of one task were revealed (`ballots.ts`).
  * - `questions/ID`: a question of the teacher's own that has been asked (`own-question.ts`).
  * - `histories/PERSON`: the last counterexample to a student's code. It is kept apart so that its size cannot keep an
  *   answer out.
@@ -22,6 +23,7 @@ import { fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
 import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { pairwise, type Reconcile } from "../../src/reconcile/strategy.ts";
 import { jsonOf } from "../state/records.ts";
+import { type ClosedRounds, closedCodec } from "./ballots.ts";
 import { type Group, groupCodec, mergeGroup } from "./groups.ts";
 import { type OwnQuestion, ownQuestionSchema } from "./own-question.ts";
 import {
@@ -190,6 +192,7 @@ function later<Each extends { readonly n: number }>(a: Each, b: Each): Each {
 
 export const latestNow: Reconcile<ClassNow> = pairwise(later);
 export const latestHold: Reconcile<Hold> = pairwise(later);
+export const latestClosed: Reconcile<ClosedRounds> = pairwise(later);
 
 function keyOf({ pupil, assignment, seed }: Answer): string {
   return `${pupil} ${assignment} ${seed}`;
@@ -213,6 +216,7 @@ export function pupilsInList(answers: readonly Answer[]): Pupil[] {
 export interface ClassBuckets {
   readonly now: Bucket<ClassNow>;
   readonly hold: Bucket<Hold>;
+  readonly closed: Bucket<ClosedRounds>;
   readonly groups: Bucket<Group>;
   readonly questions: Bucket<OwnQuestion>;
   readonly histories: Bucket<FailingHistory>;
@@ -227,6 +231,7 @@ export function classBuckets(store: Store): ClassBuckets {
   return {
     now: store.bucket("class", { codec: nowCodec, reconcile: latestNow, offline: "keep" }),
     hold: store.bucket("class", { codec: holdCodec, reconcile: latestHold, offline: "keep" }),
+    closed: store.bucket("closed", { codec: closedCodec, reconcile: latestClosed, offline: "keep" }),
     groups: store.bucket("groups", { codec: groupCodec, reconcile: mergeGroup, offline: "keep" }),
     // The key is a hash of the question, so all versions are equal.
     questions: store.bucket("questions", { codec: questionCodec, reconcile: ([one]) => one!, offline: "keep" }),

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../src/client/api.ts";
 import { testCluster } from "../../src/testing.ts";
+import { ballotOf } from "./ballots.ts";
 import { NOTHING_HELD } from "./class-record.ts";
 import { desk } from "./desk.svelte.ts";
 import { PupilState, type PupilWork } from "./pupil-state.svelte.ts";
@@ -251,4 +252,25 @@ test.each(["room", "counter"])("the task %s is stored as it is given, and read a
   await teacher.give(on);
   await until(teacher, () => ada.now?.n === teacher.now.n);
   expect((await phone.bucket("class").get("now")).value).toEqual({ n: teacher.now.n, frozen: false, on });
+});
+
+test("a vote from a phone that missed the reveal does not count, also after the teacher reloads", async () => {
+  const { cluster, phone, open, teach, until } = await classroom();
+  const [teacher, ada] = [teach(), open(phone)];
+  await until(teacher, () => teacher.list !== "loading");
+  await teacher.give({ place: LESSON, title: "Quorums" });
+  ada.answer(LESSON, ["ok"]);
+  await until(teacher, () => ada.deliveryOf(LESSON) === "arrived");
+  cluster.cut([2]);
+  await teacher.reveal(0);
+  ada.answer(LESSON, ["failed"]);
+  cluster.heal();
+  await until(teacher, () => ada.isLate(LESSON, 0));
+  await cluster.restart(0);
+  const reloaded = teach();
+  await until(reloaded, () => reloaded.list !== "loading");
+  const counted = () => ballotOf(reloaded.pupils[0]!, LESSON, 0)?.last;
+  expect(counted()).toEqual(["ok"]);
+  await reloaded.give({ place: LESSON, title: "Quorums" });
+  expect(counted()).toEqual(["failed"]);
 });

@@ -7,8 +7,8 @@ import { assignmentNamed } from "../lab/assignments/index.ts";
 import { lessonNamed } from "../lab/lessons/index.ts";
 import { type Lesson, setupOf } from "../lab/lessons/lesson.ts";
 import { labPlaceIn } from "../lab/place.ts";
+import type { Ballot } from "./ballots.ts";
 import { type OwnQuestion, type OwnQuestions, choiceLetter } from "./own-question.ts";
-import { type Pupil, firstVotes, lastVote } from "./pupil.ts";
 import { titleAt } from "./tasks.ts";
 import type { ListedPupil } from "./teacher-state.svelte.ts";
 
@@ -127,23 +127,6 @@ function selfReported(words: string, why: string): Question {
 
 export function isCorrect(question: Question, answer: Choices | undefined): boolean {
   return answer !== undefined && question.solution !== undefined && isRight(answer, question.solution().answer);
-}
-
-/** One student's votes in one round. */
-export interface Ballot {
-  /** Undefined if an earlier release has recorded only the last of several answers. */
-  readonly first: Choices | undefined;
-  readonly firstStamp: number;
-  readonly last: Choices;
-}
-
-/** Undefined if the student has not answered this round. */
-export function ballotOf({ answers }: Pupil, task: string, round: number): Ballot | undefined {
-  const given = answers.find((each) => each.task === task);
-  const last = lastVote(given, round);
-  if (given === undefined || last === undefined) return undefined;
-  const first = firstVotes(given)[round];
-  return { first: first?.answer, firstStamp: first?.stamp ?? given.stamp, last };
 }
 
 export interface TallyRow {

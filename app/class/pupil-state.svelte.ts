@@ -47,6 +47,7 @@ export class PupilState {
   #history: FailingHistory | undefined;
   #stored: readonly number[] = $state.raw([]);
   #nameInList: string | undefined = $state();
+  #late: { readonly task: string; readonly rounds: readonly number[] } | undefined = $state.raw();
   #silentCalls = $state(0);
   #taught: GroupLabel | undefined = $state.raw();
 
@@ -110,6 +111,11 @@ export class PupilState {
     return hold !== undefined && wasRevealed(hold, group?.id, task, round);
   }
 
+  /** Whether the student's vote in this round has reached the teacher's page only after the reveal. */
+  isLate(task: string, round: number): boolean {
+    return this.#late?.task === task && this.#late.rounds.includes(round);
+  }
+
   /** In a lesson, the answer ends with the vote for its latest round. */
   answer(task: string, answer: readonly string[]): void {
     // The record of a group does not change while another group is being taught.
@@ -169,6 +175,7 @@ export class PupilState {
         // Write again, because the only node that stored the record may have left.
         if (!isConfirmed) void send();
       } else if (message.kind === "receipt" && message.id === id) {
+        this.#late = message.late;
         this.#change({ confirmed: message.stamps, group: message.group });
         if (message.stamps[0] === this.pupil.stamp) this.#nameInList = message.name;
       }

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { firstGroup } from "./groups.ts";
-import { ballotOf, markingOf, tally } from "./marking.ts";
+import { ballotOf } from "./ballots.ts";
+import { markingOf, tally } from "./marking.ts";
 import { type Pupil, SKIPPED, answered, mergePupil } from "./pupil.ts";
 import { resultRows, resultsFileName } from "./results.ts";
 import { taskOfQuestion } from "./tasks.ts";

@@ -1,7 +1,8 @@
 /** The results of one group as a table for export: a row for each student, and four columns for each question. */
 
 import { type Group, isTime } from "./groups.ts";
-import { ballotOf, isCorrect, markingOf, tasksByPopularity } from "./marking.ts";
+import { ballotOf } from "./ballots.ts";
+import { isCorrect, markingOf, tasksByPopularity } from "./marking.ts";
 import type { OwnQuestions } from "./own-question.ts";
 import { firstVotes } from "./pupil.ts";
 import type { ListedPupil } from "./teacher-state.svelte.ts";

@@ -33,6 +33,8 @@ const messageSchema = v.variant("kind", [
     name: v.string(),
     stamps: v.array(v.number()),
     group: groupSchema,
+    /** The rounds of the current task in which the student's vote has arrived after the reveal. */
+    late: v.object({ task: v.string(), rounds: v.array(v.number()) }),
   }),
 ]);
 

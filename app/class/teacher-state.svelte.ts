@@ -3,6 +3,8 @@
 import type { Store } from "../../src/client/api.ts";
 import { fragmentOfPlace } from "../lab/place.ts";
 import { generateLetters } from "../shared/invite.ts";
+import { md5Hex } from "../state/hash.ts";
+import { type ClosedRounds, type Voter, lateRounds, withClosed } from "./ballots.ts";
 import {
   type ClassBuckets,
   type ClassNow,
@@ -11,6 +13,7 @@ import {
   NOTHING_HELD,
   NOTHING_ON,
   classBuckets,
+  latestClosed,
   latestHold,
   latestNow,
   mergePupils,
@@ -27,7 +30,7 @@ import type { Task } from "./tasks.ts";
 const RECEIPTS_MAX = 4;
 
 /** A guest's `id` is prefixed with its person, so a guest that copies a classmate's id is still listed separately. */
-export interface ListedPupil extends Pupil {
+export interface ListedPupil extends Voter {
   /** Undefined if the student has joined with the secret. */
   readonly person?: string;
   readonly isRemoved?: boolean;
@@ -56,6 +59,8 @@ export class TeacherState {
   /** By node. */
   readonly #pages = new Map<string, PupilPage>();
   readonly #groups = new Map<string, Group>();
+  /** By group, and then by task. */
+  readonly #closed = new Map<string, ReadonlyMap<string, ClosedRounds>>();
   #hasGroups = false;
   #calls = 0;
   /** By person, or by the id of a student who joined with the secret. */
@@ -82,13 +87,15 @@ export class TeacherState {
     this.#say = leadRollCall(store, (message, from) => this.#onMessage(message, from, store.personOf(from)), signal);
     const { now, hold, persons, removed, pupils, list, histories } = this.#buckets;
     const questions = this.#buckets.questions.live();
+    const closed = this.#buckets.closed.live();
     const [guests, others, groups] = [persons.live(), pupils.live(), this.#buckets.groups.live()];
     const onList = (): void => {
-      const states = [guests.state, others.state, groups.state, questions.state];
+      const states = [guests.state, others.state, groups.state, questions.state, closed.state];
       this.list = states.includes("loading") ? "loading" : states.includes("offline") ? "offline" : "live";
       this.#hasGroups = groups.state !== "loading";
       for (const { value } of groups.current) this.#takeGroup(value);
       for (const { value } of questions.current) this.#takeQuestion(value);
+      for (const { value } of closed.current) this.#takeClosed(value);
       for (const { key, value } of guests.current)
         this.#persons.set(key, mergePupils([this.#persons.get(key) ?? [], value]));
       this.#take(others.current.map(({ value }) => value));
@@ -108,6 +115,7 @@ export class TeacherState {
       others.subscribe(onList),
       groups.subscribe(onList),
       questions.subscribe(onList),
+      closed.subscribe(onList),
       histories.live().subscribe((all) => (this.#histories = new Map(all.map(({ key, value }) => [key, value])))),
     ];
     signal.addEventListener("abort", () => stops.forEach((stop) => stop()));
@@ -157,6 +165,8 @@ export class TeacherState {
     const { place = "", title = "", question } = task ?? {};
     // Answers mean nothing without their question, so it is saved first.
     if (question !== undefined && !(await this.#saveQuestion(question))) return false;
+    const wasClosed = this.#closed.get(this.groups[0].id)?.get(place)?.rounds.length;
+    if (wasClosed && !(await this.#changeClosed(place, (before) => ({ ...before, rounds: [] })))) return false;
     const isSaved = await this.#changeHold(place, (hold) => ({ ...this.#afresh(place, hold), round: 0, cue: hold.n }));
     return isSaved && this.set({ on: task && { place, title }, frozen: false });
   }
@@ -166,12 +176,13 @@ export class TeacherState {
     return this.#changeHold(this.now.on?.place ?? "", (hold) => ({ ...hold, round, cue: hold.n }));
   }
 
-  reveal(round: number): Promise<boolean> {
-    return this.#changeHold(this.now.on?.place ?? "", (hold) => ({
-      ...withRevealed(hold, round),
-      round,
-      group: this.groups[0].id,
-    }));
+  /** Ends the vote and shows the answer. Does nothing until the votes have loaded, because it would discard them. */
+  async reveal(round: number): Promise<boolean> {
+    if (this.list === "loading") return false;
+    const [place, { pupils }] = [this.now.on?.place ?? "", this];
+    const isClosed = await this.#changeClosed(place, (before) => withClosed(before, round, pupils));
+    const group = this.groups[0].id;
+    return isClosed && this.#changeHold(place, (hold) => ({ ...withRevealed(hold, round), round, group }));
   }
 
   holdBack(isOn: boolean): Promise<boolean> {
@@ -201,6 +212,24 @@ export class TeacherState {
       const { value } = await this.#buckets.hold.update("hold", next);
       this.hold = latestHold([this.hold, value]);
     });
+  }
+
+  #changeClosed(task: string, change: (before: ClosedRounds) => ClosedRounds): Promise<boolean> {
+    const group = this.groups[0].id;
+    const read = this.#closed.get(group)?.get(task) ?? { n: 0, group, task, rounds: [] };
+    const next = (known = read): ClosedRounds => {
+      const before = latestClosed([read, known]);
+      return { ...change(before), n: Math.max(before.n + 1, Date.now()) };
+    };
+    return this.#save(async () => {
+      this.#takeClosed((await this.#buckets.closed.update(`${group}/${md5Hex(task)}`, next)).value);
+      this.#take([]);
+    });
+  }
+
+  #takeClosed(seen: ClosedRounds): void {
+    const known = this.#closed.get(seen.group);
+    if (seen.n > (known?.get(seen.task)?.n ?? 0)) this.#closed.set(seen.group, new Map(known).set(seen.task, seen));
   }
 
   #saveQuestion(question: OwnQuestion): Promise<boolean> {
@@ -322,7 +351,10 @@ export class TeacherState {
     );
     this.groups = [taught, ...earlier];
     const groupOf = new Map(this.groups.flatMap(({ id, students }) => students.map((student) => [student, id])));
-    const grouped = all.map((pupil) => ({ ...pupil, group: groupOf.get(pupil.id) ?? taught.id }));
+    const grouped = all.map((pupil) => {
+      const group = groupOf.get(pupil.id) ?? taught.id;
+      return { ...pupil, group, closed: this.#closed.get(group) };
+    });
     this.everyone = this.groups.flatMap(({ id }) => toldApart(grouped.filter(({ group }) => group === id)));
     for (const [node, page] of this.#pages) this.#confirm(node, page);
   }
@@ -333,7 +365,9 @@ export class TeacherState {
     const listed = this.everyone.find(({ id }) => id === page.id);
     const pupil = listed ?? this.#read.get(page.id);
     const { id, name } = this.groups.find((group) => group.id === listed?.group) ?? this.groups[0];
+    const task = this.now.on?.place ?? "";
     const receipt = {
+      late: { task, rounds: listed === undefined ? [] : lateRounds(listed, task) },
       id: page.ownId,
       name: pupil?.name ?? "",
       stamps: pupil === undefined ? [] : stampsOf(pupil),

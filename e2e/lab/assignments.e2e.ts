@@ -3,6 +3,7 @@
 import { type Page, expect } from "@playwright/test";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
+import { unitOf } from "../../app/lab/course/units.ts";
 import { walkOf } from "../../app/lab/assignments/seeded.ts";
 import { type OpenPage, assertAccessible, test } from "../support/lab-page.ts";
 
@@ -48,6 +49,8 @@ test("the ring pins the asked key, and numbers its owners only after the right a
   await check(page, true, "Walking clockwise");
   await expect(badges).toHaveCount(3);
   await assertAccessible(page);
+  await page.goto(`/#/lab/unit/${unitOf("assignment", "owners")!.id}`);
+  await expect(page.locator("a[data-lesson=owners]")).toContainText("Done");
 });
 
 test("an owner and a fallback that are cut off together return a stale read", async ({ openPage }) => {

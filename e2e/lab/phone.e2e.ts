@@ -177,6 +177,8 @@ test("a node of the ring has room for a finger", async ({ openLab }) => {
       return { ...centre, hits: [nodeAt(-21, 0), nodeAt(21, 0), nodeAt(0, -21), nodeAt(0, 21)] };
     });
     expect(hits, `beside ${node}`).toEqual([node, node, node, node]);
+    const size = await page.locator(`#ring-node-${node} .badge`).evaluate((badge) => getComputedStyle(badge).fontSize);
+    expect(Number.parseFloat(size), `the number of ${node}`).toBeGreaterThanOrEqual(11);
     await page.touchscreen.tap(x, y + 20);
     await expect(page.locator(`#ring-node-${node}`)).toHaveAttribute("aria-pressed", "true");
     await page.getByRole("dialog").getByText("Close").tap();
