@@ -138,4 +138,11 @@ test("quiz: each pupil has one vote, also through an outage, and claps add up", 
   await expect(teacher.locator("output")).toHaveText("7");
   await expect(ada.getByRole("alert")).toBeHidden();
   await expectOnline(laptop, 2);
+
+  await laptop.evaluate(async (store) => {
+    store.faults.cutOff();
+    const error = await store.put("a", new Uint8Array(1), { w: 2, timeoutMs: 500 }).catch((it: unknown) => it);
+    dispatchEvent(new ErrorEvent("error", { error }));
+  });
+  await expect(teacher.getByRole("alert"), "a missed quorum, in a pupil's words").toContainText("The connection broke");
 });

@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto";
 import type { Bucket, Store } from "tabring";
+import { files } from "tabring/files";
 import { type DeletionPreview, EXPENSES } from "../shared/data.ts";
 import type { Groups } from "./groups.ts";
 
@@ -19,6 +20,7 @@ export interface UserData {
 
 export function userData(store: Store, groups: Groups): UserData {
   const expenses = store.bucket("expenses", EXPENSES);
+  const receipts = files(store, "receipts");
   // The user's scopes would miss the groups that the user has left, or was leaving when the server crashed.
   const groupsOf = (user: string) => find(groups.bucket, ({ members }) => members.includes(user));
   const expensesOf = (user: string) => find(expenses, ({ payer }) => payer === user);
@@ -36,6 +38,8 @@ export function userData(store: Store, groups: Groups): UserData {
       for (const { key, value } of await expensesOf(user)) {
         // The copy's key follows from the original's, so a repeated call does not add a second copy.
         const id = `${key.split("/")[0]}/deleted/${createHash("sha256").update(key).digest("hex")}`;
+        // A receipt that the server has written for a correction has no author, so `eraseUser` could miss it.
+        if ((await receipts.versions(key)).some(({ author }) => author === undefined)) await receipts.delete(key);
         await expenses.put(id, { id, cents: value.cents, at: value.at, ...ANONYMOUS });
         await expenses.delete(key);
       }

@@ -1,6 +1,7 @@
 /** The application's data, as both the page and the server see it. */
 
 import { record } from "tabring/crdt";
+import type { Files } from "tabring/files";
 import { z } from "zod";
 
 // Zod would otherwise try `eval`, which the page's Content-Security-Policy forbids.
@@ -33,6 +34,13 @@ export type Expense = z.infer<typeof Expense>;
 
 /** The options of the bucket "expenses". A record merges by field, so a new title does not undo a new amount. */
 export const EXPENSES = { ...record<Expense>(), schema: Expense };
+
+/** Ends a conflict between the receipts of an expense. A put replaces all versions. */
+export async function keepReceipt(receipts: Files, id: string, version: string): Promise<void> {
+  const file = await receipts.get(id, { version });
+  if (file === undefined) throw new Error("Another device has replaced it.");
+  await receipts.put(id, file);
+}
 
 /** What the deletion of an account would remove. */
 export interface DeletionPreview {

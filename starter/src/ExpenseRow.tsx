@@ -39,6 +39,8 @@ export function ExpenseRow({ entry: { value: expense, revived }, receipt, right 
     if (confirm(`Delete ${expense.title}?`)) watch(`The deletion of ${expense.title}`, writes.remove());
   }
 
+  const chooseReceipt = (version: string) => watch(`The receipt of ${expense.title}`, writes.chooseReceipt(version));
+
   const { title: titles = [], cents: amounts = [] } = conflictsOf(expense);
   const choices = [
     ...titles.map((title) => ({ label: title, fields: { title } })),
@@ -72,7 +74,7 @@ export function ExpenseRow({ entry: { value: expense, revived }, receipt, right 
         </fieldset>
       )}
       {receipt?.conflict ? (
-        <ReceiptChoice receipt={receipt} title={expense.title} isOwn={right === "own"} />
+        <ReceiptChoice receipt={receipt} onKeep={right === "read" ? undefined : chooseReceipt} />
       ) : (
         shown && (receipt ? <Receipt key={receipt.version} name={id} /> : <small>There is no receipt.</small>)
       )}

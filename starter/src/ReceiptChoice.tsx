@@ -1,16 +1,20 @@
-/** Shows the receipts that several devices have attached to one expense, until its payer keeps one. */
+/** Shows the receipts that several devices have attached to one expense, until somebody keeps one. */
 
 import { useEffect, useState } from "react";
 import { type FileInfo, files } from "tabring/files";
 import { useStatus, useStore } from "tabring/react";
 import { Receipt } from "./Receipt.tsx";
-import { useWatch } from "./Status.tsx";
 
-export function ReceiptChoice({ receipt, title, isOwn }: { receipt: FileInfo; title: string; isOwn: boolean }) {
+interface Props {
+  readonly receipt: FileInfo;
+  /** Undefined if this user may not choose. */
+  readonly onKeep: ((version: string) => void) | undefined;
+}
+
+export function ReceiptChoice({ receipt, onKeep }: Props) {
   const { name } = receipt;
   const store = useStore();
   const connection = useStatus().guest?.connection;
-  const watch = useWatch();
   const [versions, setVersions] = useState<readonly FileInfo[]>([]);
 
   // A read that fails is repeated when the connection changes.
@@ -22,21 +26,13 @@ export function ReceiptChoice({ receipt, title, isOwn }: { receipt: FileInfo; ti
     return () => abort.abort();
   }, [store, receipt, connection]);
 
-  /** A put replaces all versions. */
-  async function keep(version: string) {
-    const receipts = files(store, "receipts");
-    const file = await receipts.get(name, { version });
-    if (file === undefined) throw new Error("Another device has replaced it.");
-    await receipts.put(name, file);
-  }
-
   return (
     <fieldset className="card">
-      <legend>Receipts were attached on several devices. {isOwn && "Which do you want to keep?"}</legend>
+      <legend>Receipts were attached on several devices. {onKeep && "Which do you want to keep?"}</legend>
       {versions.map(({ version }) => (
         <section key={version}>
           <Receipt name={name} version={version} />
-          {isOwn && <button onClick={() => watch(`The receipt of ${title}`, keep(version))}>Keep this receipt</button>}
+          {onKeep && <button onClick={() => onKeep(version)}>Keep this receipt</button>}
         </section>
       ))}
     </fieldset>

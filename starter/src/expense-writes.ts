@@ -1,8 +1,9 @@
 /** The ways to change an expense. A payer writes to the store, also offline. A correction goes through the server. */
 
 import { edited, resolving } from "tabring/crdt";
-import { useBucket } from "tabring/react";
-import { EXPENSES, type Expense } from "../shared/data.ts";
+import { files } from "tabring/files";
+import { useBucket, useStore } from "tabring/react";
+import { EXPENSES, type Expense, keepReceipt } from "../shared/data.ts";
 import { post } from "./session.ts";
 
 type Fields = Partial<Pick<Expense, "title" | "cents">>;
@@ -15,6 +16,7 @@ export interface ExpenseWrites {
   edit(shown: Expense, fields: Required<Fields>): Promise<unknown>;
   /** Ends the conflicts of these fields, and that with a deletion. */
   choose(fields: Fields): Promise<unknown>;
+  chooseReceipt(version: string): Promise<unknown>;
   /** The receipt stays for a while, in case the expense returns; see `server/old-receipts.ts`. */
   remove(): Promise<unknown>;
 }
@@ -22,10 +24,12 @@ export interface ExpenseWrites {
 export function useExpenseWrites(expense: Expense, right: Right): ExpenseWrites {
   const { id } = expense;
   const expenses = useBucket("expenses", EXPENSES);
+  const receipts = files(useStore(), "receipts");
   if (right === "own")
     return {
       edit: (shown, fields) => expenses.update(id, edited(shown, { ...shown, ...fields })),
       choose: (fields) => expenses.update(id, resolving(expense, fields)),
+      chooseReceipt: (version) => keepReceipt(receipts, id, version),
       remove: () => expenses.delete(id),
     };
   const correct = (fields: Fields | null) => post("expenses/correct", { id, fields });
@@ -33,6 +37,7 @@ export function useExpenseWrites(expense: Expense, right: Right): ExpenseWrites 
     edit: (shown, { title, cents }) =>
       correct({ ...(title !== shown.title && { title }), ...(cents !== shown.cents && { cents }) }),
     choose: correct,
+    chooseReceipt: (receipt) => post("expenses/correct", { id, fields: {}, receipt }),
     remove: () => correct(null),
   };
 }

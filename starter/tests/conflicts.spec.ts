@@ -1,7 +1,19 @@
 import { files } from "tabring/files";
 import { type Device, expect, test } from "tabring/playwright";
 import { deleteOldReceipts } from "../server/old-receipts.ts";
-import { add, createGroup, expectSaved, items, press, save, signedIn, status, toggle } from "./steps.ts";
+import {
+  PASSWORD,
+  add,
+  createGroup,
+  expectSaved,
+  items,
+  join,
+  press,
+  save,
+  signedIn,
+  status,
+  toggle,
+} from "./steps.ts";
 
 /** Receipts are told apart by their width. */
 const photo = ({ page }: Device, width: number) => page.screenshot({ clip: { x: 0, y: 0, width, height: 30 } });
@@ -72,6 +84,31 @@ test("an expense that outlives its deletion keeps its receipt, and two receipts 
     expect(await files(store, "receipts").list()).toHaveLength(left);
   }
   expect([...laptop.errors, ...phone.errors]).toEqual([]);
+});
+
+test("a group's first member chooses between the receipts of a former member", async ({ tabring }) => {
+  const [ada, bob] = [await signedIn(tabring, "ada"), await signedIn(tabring, "bob")];
+  await join(bob, await createGroup(ada, "Trip"));
+  await add(bob, "Rope", "10");
+  const phone = await signedIn(tabring, "phone", "bob");
+  await phone.page.getByRole("link", { name: "Trip" }).click();
+  await expect(row(phone, "Rope")).toBeVisible();
+  await phone.setOffline(true);
+  await attach(phone, "Rope", 60);
+  await attach(bob, "Rope", 70);
+  await expect(row(ada, "Rope")).toContainText("with receipt");
+  await phone.setOffline(false);
+  await expect.poll(() => widthsIn(ada, "Rope")).toEqual([60, 70]);
+  await expect(ada.page.getByRole("button", { name: "Keep this receipt" })).toHaveCount(0);
+  await press(ada, "Remove");
+  await ada.page.getByRole("button", { name: "Keep this receipt" }).last().click();
+  await expect(row(ada, "Rope")).not.toContainText("several devices");
+  await toggle(ada, "Rope");
+  await expect.poll(() => widthsIn(ada, "Rope")).toEqual([60]);
+
+  const user = (await bob.context.cookies()).find(({ name }) => name === "account")!.value.split(".")[0];
+  await bob.page.request.post("/api/account/delete", { data: { name: "bob", user, password: PASSWORD } });
+  expect(await files(tabring.server.store, "receipts").list()).toHaveLength(0);
 });
 
 test("a reload just after adding a large receipt asks first, and keeps the receipt", async ({ tabring }) => {

@@ -22,14 +22,9 @@ test("a group is created once, and its first member settles what a former member
     expect(await tabring.server.store.bucket("groups").list()).toHaveLength(1);
   });
 
-  await test.step("a link ends when it is replaced, and when a member leaves", async () => {
-    const first = await link.inputValue();
-    await press(ada, "Replace the link");
-    await expect(link).not.toHaveValue(first);
-    await join(bob, first);
-    await expect(bob.page.getByRole("alert")).toContainText("This invitation has ended");
-    const second = await link.inputValue();
-    await join(bob, second);
+  await test.step("a link ends when a member leaves", async () => {
+    const old = await link.inputValue();
+    await join(bob, old);
     for (const title of ["Bread", "Jam"]) await add(bob, title, "410");
     await expectSaved(bob);
     const [id] = (await tabring.server.store.bucket("expenses").list()).map(({ key }) => key);
@@ -37,17 +32,26 @@ test("a group is created once, and its first member settles what a former member
       expect((await page.request.post("/api/expenses/correct", { data: { id, fields: null } })).status()).toBe(403);
     await press(bob, "Leave");
     await expect(items(ada, "Members")).toHaveCount(1);
-    await join(bob, second);
+    await join(bob, old);
     await expect(bob.page.getByRole("alert")).toContainText("This invitation has ended");
   });
 
   await test.step("the former member's expenses can be filtered, corrected and deleted", async () => {
+    await expect(ada.page.getByLabel("Paid by")).toContainText("bob");
     await ada.page.getByLabel("Paid by").selectOption("bob");
     await toggle(ada, "Bread");
     await save(ada, "Amount", "4.10");
     await toggle(ada, "Jam");
     await press(ada, "Delete");
     await expect(items(ada, "Expenses")).toHaveText(["Bread bob €4.10"]);
+  });
+
+  await test.step("a link ends when the first member replaces it", async () => {
+    const old = await link.inputValue();
+    await press(ada, "Replace the link");
+    await expect(link).not.toHaveValue(old);
+    await join(bob, old);
+    await expect(bob.page.getByRole("alert")).toContainText("This invitation has ended");
   });
   expect([...ada.errors, ...bob.errors]).toEqual([]);
 });
