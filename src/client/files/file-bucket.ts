@@ -20,7 +20,7 @@ export type Sealing = Pick<BucketOptions<unknown>, "seal" | "sealedAs">;
 /** One of the manifests that a name has. */
 export interface Version {
   readonly manifest: Manifest;
-  readonly sibling: Pick<ReadSibling, "dots" | "author">;
+  readonly sibling: Pick<ReadSibling, "at" | "author" | "dots">;
 }
 
 /** The result of reading a name. `versions` is sorted newest first, and omits values that are not manifests. */

@@ -20,6 +20,7 @@ import { within } from "../../host/driver/time-limit.ts";
 import type { FileSending } from "../offline/file-sending.ts";
 import { isStored } from "../offline/outbox-row.ts";
 import { fastForward } from "../store/fast-forward.ts";
+import { clockWithout } from "../values/version-order.ts";
 import { decodeContext, encodeContext } from "../../host/wire/context.ts";
 import { ChunkSource } from "./chunk-source.ts";
 import type { Bytes, Upload } from "./chunks.ts";
@@ -28,6 +29,7 @@ import type { FilePutResult, TransferOptions } from "./file-api.ts";
 import { type Cipher, type FileBucket, type Version, codeOf } from "./file-bucket.ts";
 import { infoOf } from "./file-lists.ts";
 import { EARLIER_MAX, MANIFEST, type Manifest, contentOf, earlierOf } from "./formats.ts";
+import { isAfterStart } from "./late-reads.ts";
 import { LocalChunks, deviceFileOf, dropCopies } from "./local-chunks.ts";
 import { NameTurns, type Turn } from "./name-turns.ts";
 import { FileUpload, type UploadParts } from "./upload.ts";
@@ -171,11 +173,11 @@ export class FileWrites {
   async #deleteCovered(name: string, clock: Clock, found?: DvvSet) {
     const bucket = this.#bucket;
     if (found !== undefined) this.#versionsOf(name, found, await bucket.cipher());
-    return this.#writeManifest(
-      name,
-      null,
-      encodeContext({ key: bucket.keyOf(name), clock, first: bucket.store.status.node }),
-    );
+    return this.#writeManifest(name, null, this.#contextOf(name, clock));
+  }
+
+  #contextOf(name: string, clock: Clock): Context {
+    return encodeContext({ key: this.#bucket.keyOf(name), clock, first: this.#bucket.store.status.node });
   }
 
   /** Runs a call in its turn. It counts in `unspread` from now on, except while its outbox entry does. */
@@ -222,9 +224,20 @@ export class FileWrites {
     this.#assertAllowed(name);
     const cipher = await bucket.cipher();
     const known = delivery.known(key);
-    this.#versionsOf(name, known, cipher);
+    const knownIds = this.#versionsOf(name, known, cipher).map(({ manifest }) => manifest.id);
+    const startedAt = Math.ceil(bucket.host.wall());
+    const asAtStart = (found: Awaited<Start["reading"]>): Awaited<Start["reading"]> => {
+      if (found === undefined) return undefined;
+      // A known file is stored again, with a later time, when its chunks have been sent.
+      const later = this.#versionsOf(name, found.set, cipher)
+        .filter(({ manifest }) => !knownIds.includes(manifest.id))
+        .flatMap(({ sibling }) => (isAfterStart(sibling, startedAt, bucket.host.wall()) ? sibling : []));
+      const siblings = found.set.siblings.filter((sibling) => !later.includes(sibling));
+      return { ...found, set: { clock: clockWithout(found.set.clock, later), siblings } };
+    };
+    const read = fastForward(bucket.store, delivery.read(key)).then(asAtStart);
     // An earlier call must not find, and then replace, what this call writes. So nothing is sent until its read ends.
-    const reading = Promise.all([this.#readings.get(name), fastForward(bucket.store, delivery.read(key))]);
+    const reading = Promise.all([this.#readings.get(name), read]);
     const end = (): void => void (this.#readings.get(name) === ended && this.#readings.delete(name));
     const ended = reading.then(end, end);
     this.#readings.set(name, ended);
@@ -464,9 +477,18 @@ export class FileWrites {
 
   /** Refuses a guest before anything is written, rather than after all chunks. */
   async #readForWrite(name: string, signal: AbortSignal | undefined) {
-    const current = await this.#bucket.current(name, "keep", signal);
+    const bucket = this.#bucket;
+    const startedAt = Math.ceil(bucket.host.wall());
+    const current = await bucket.current(name, "keep", signal);
     this.#assertAllowed(name);
-    return current;
+    const later = current.versions.filter(({ sibling }) => isAfterStart(sibling, startedAt, bucket.host.wall()));
+    if (later.length === 0) return current;
+    const clock = clockWithout(
+      current.clock,
+      later.map(({ sibling }) => sibling),
+    );
+    const versions = current.versions.filter((version) => !later.includes(version));
+    return { ...current, clock, versions, context: this.#contextOf(name, clock) };
   }
 
   #assertAllowed(name: string): void {
