@@ -9,6 +9,7 @@ const DEMO_BUCKETS = [
   "tabs",
   "links",
   "class",
+  "closed",
   "groups",
   "answers",
   "pupils",
