@@ -89,15 +89,15 @@
     if (busy) return;
     busy = true;
     const at = index;
+    // The class's copy is saved synchronously, so the vote survives a reload during the waits below.
+    desk.vote(place, at, choice);
     await loaded;
     // The prediction is saved before the result is shown, so that a reload cannot replace it.
     const all = withPrediction(predictions, at, choice);
     await keepPredictions(lesson.id, all);
     busy = false;
     predictions = all;
-    if (card === null) return;
-    desk.vote(place, at, choice);
-    if (index === at) vote = choice;
+    if (card !== null && index === at) vote = choice;
   }
   function play(): void {
     // The question is about the lesson's own run, so undo the student's experiments first.
