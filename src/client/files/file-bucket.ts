@@ -1,5 +1,7 @@
 /** The bucket of one `files` object: its keys, its manifests, and the quorums and retries of its requests. */
 
+import { BoundedMap } from "../../base/bounded-map.ts";
+import { type Clock, joinClocks } from "../../core/dynamo/replica/dvvset.ts";
 import type { Bucket, BucketGetResult, BucketOptions, Codec, ReadSibling, Store } from "../api.ts";
 import { composed } from "../../base/spellings.ts";
 import { type Horizon, horizonOf } from "../../core/dynamo/horizon/horizon.ts";
@@ -20,7 +22,7 @@ export type Sealing = Pick<BucketOptions<unknown>, "seal" | "sealedAs">;
 /** One of the manifests that a name has. */
 export interface Version {
   readonly manifest: Manifest;
-  readonly sibling: Pick<ReadSibling, "at" | "author" | "dots">;
+  readonly sibling: Pick<ReadSibling, "dots" | "author">;
 }
 
 /** The result of reading a name. `versions` is sorted newest first, and omits values that are not manifests. */
@@ -29,6 +31,8 @@ export type Current = BucketGetResult<Manifest | null> & { readonly versions: re
 export type Cipher = Pick<NonNullable<BucketSeal["cipher"]>, "seal" | "open">;
 
 const PLAIN: Cipher = { seal: (_, bytes) => bytes, open: (_, bytes) => bytes };
+/** A forgotten name loses nothing, because a write then goes by the ages of its versions. */
+const SEEN_NAMES_MAX = 1_024;
 const slotsOfStores = new WeakMap<ExtensionHost, readonly [TransferSlots, TransferSlots]>();
 
 /** Errors are compared by code, because the store may come from another bundle. */
@@ -52,6 +56,7 @@ export class FileBucket {
   readonly manifests: Record<"keep" | "fail", Bucket<Manifest | null>>;
   readonly #sealing: Sealing;
   readonly #seal: BucketSeal | undefined;
+  readonly #seen = new BoundedMap<string, Clock>(SEEN_NAMES_MAX);
 
   constructor(store: Store, host: ExtensionHost, name: string, sealing: Sealing) {
     this.store = store;
@@ -94,9 +99,19 @@ export class FileBucket {
     return { keep: open("keep"), fail: open("fail") };
   }
 
+  /** The versions of a name that this object has read or written lately. A device without a cache knows no others. */
+  seenOf(name: string): Clock {
+    return this.#seen.get(name) ?? [];
+  }
+
+  noteSeen(name: string, clock: Clock): void {
+    this.#seen.set(name, joinClocks(this.seenOf(name), clock));
+  }
+
   async current(name: string, offline: "keep" | "fail", signal?: AbortSignal): Promise<Current> {
     const read = () => this.manifests[offline].get(`files/${name}`, { ...(signal && { signal }) });
     const got = await this.retrying(read, signal, 0);
+    this.noteSeen(name, got.clock);
     const live = got.siblings.filter(({ value }) => value !== null);
     const versions = got.values.flatMap((manifest, i) => (manifest === null ? [] : [{ manifest, sibling: live[i]! }]));
     return { ...got, versions: versions.sort((a, b) => newestFirst(a.manifest, b.manifest)) };

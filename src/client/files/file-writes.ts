@@ -1,11 +1,12 @@
 /**
  * The `put` and `delete` of a `Files` object. Both are saved on the device first, from what the device knows of the
- * name. A read runs meanwhile, and the write then also replaces the versions that the read has found.
+ * name. A read runs meanwhile, and the write then also replaces the older versions that the read has found.
  *
  * A file that the device cannot keep is uploaded directly (`upload.ts`).
  */
 
 import type { Context } from "../api.ts";
+import type { RequestReport } from "../../core/dynamo/protocol/message.ts";
 import { withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
 import {
   type Clock,
@@ -20,7 +21,8 @@ import { within } from "../../host/driver/time-limit.ts";
 import type { FileSending } from "../offline/file-sending.ts";
 import { isStored } from "../offline/outbox-row.ts";
 import { fastForward } from "../store/fast-forward.ts";
-import { clockWithout } from "../values/version-order.ts";
+import { ageOf, elapsedSince } from "../values/call-order.ts";
+import { clockWithout, unseenBy } from "../values/version-order.ts";
 import { decodeContext, encodeContext } from "../../host/wire/context.ts";
 import { ChunkSource } from "./chunk-source.ts";
 import type { Bytes, Upload } from "./chunks.ts";
@@ -29,7 +31,6 @@ import type { FilePutResult, TransferOptions } from "./file-api.ts";
 import { type Cipher, type FileBucket, type Version, codeOf } from "./file-bucket.ts";
 import { infoOf } from "./file-lists.ts";
 import { EARLIER_MAX, MANIFEST, type Manifest, contentOf, earlierOf } from "./formats.ts";
-import { isAfterStart } from "./late-reads.ts";
 import { LocalChunks, deviceFileOf, dropCopies } from "./local-chunks.ts";
 import { NameTurns, type Turn } from "./name-turns.ts";
 import { FileUpload, type UploadParts } from "./upload.ts";
@@ -75,7 +76,7 @@ export class FileWrites {
   readonly #bucket: FileBucket;
   readonly #turns = new NameTurns();
   /** The last read in flight for each name. */
-  readonly #readings = new Map<string, Promise<unknown>>();
+  readonly #readings = new Map<string, Start["reading"]>();
   /** For each name whose write is listed but not saved yet: resolves when it is, or has failed. */
   readonly #previews = new Map<string, Promise<void>>();
   /** The ids of the published uploads whose chunks only this member's node has. */
@@ -224,26 +225,35 @@ export class FileWrites {
     this.#assertAllowed(name);
     const cipher = await bucket.cipher();
     const known = delivery.known(key);
-    const knownIds = this.#versionsOf(name, known, cipher).map(({ manifest }) => manifest.id);
-    const startedAt = Math.ceil(bucket.host.wall());
-    const asAtStart = (found: Awaited<Start["reading"]>): Awaited<Start["reading"]> => {
-      if (found === undefined) return undefined;
-      // A known file is stored again, with a later time, when its chunks have been sent.
-      const later = this.#versionsOf(name, found.set, cipher)
-        .filter(({ manifest }) => !knownIds.includes(manifest.id))
-        .flatMap(({ sibling }) => (isAfterStart(sibling, startedAt, bucket.host.wall()) ? sibling : []));
-      const siblings = found.set.siblings.filter((sibling) => !later.includes(sibling));
-      return { ...found, set: { clock: clockWithout(found.set.clock, later), siblings } };
-    };
-    const read = fastForward(bucket.store, delivery.read(key)).then(asAtStart);
+    this.#versionsOf(name, known, cipher);
+    const beforeNow = this.#beforeNow(name, known.clock);
+    const read = fastForward(bucket.store, delivery.read(key)).then(
+      (got) => got && { ...got, set: beforeNow(got.set, got.report) },
+    );
     // An earlier call must not find, and then replace, what this call writes. So nothing is sent until its read ends.
-    const reading = Promise.all([this.#readings.get(name), read]);
-    const end = (): void => void (this.#readings.get(name) === ended && this.#readings.delete(name));
-    const ended = reading.then(end, end);
+    const reading = Promise.all([this.#readings.get(name), read]).then(
+      // The reads of a key take turns, so on a slow link this one can time out behind an earlier one that succeeds.
+      ([earlier, found]) => found ?? (earlier && { set: earlier.set, reached: false }),
+    );
+    const ended = reading.catch(() => undefined);
     this.#readings.set(name, ended);
-    const own = reading.then(([, found]) => found);
-    own.catch(() => undefined);
-    return { cipher, known, reading: own };
+    void ended.then(() => this.#readings.get(name) === ended && this.#readings.delete(name));
+    return { cipher, known, reading };
+  }
+
+  /**
+   * Returns a function that reduces a read's result to the versions that exist now. A stalled read can find a file that
+   * another device has stored meanwhile, which the write must not replace.
+   */
+  #beforeNow(name: string, known: Clock): (found: DvvSet, report: RequestReport) => DvvSet {
+    const { host } = this.#bucket;
+    const called = { wall: host.wall(), now: host.now() };
+    const seen = joinClocks(known, this.#bucket.seenOf(name));
+    return ({ clock, siblings }, report) => {
+      const elapsedMs = elapsedSince(called, host);
+      const later = unseenBy(seen, siblings).filter((one) => (ageOf(report, one) ?? 0) <= elapsedMs);
+      return { clock: clockWithout(clock, later), siblings: siblings.filter((one) => !later.includes(one)) };
+    };
   }
 
   /** Saves the file on the device, and then sends it. Undefined if the device has no room, but nodes are reachable. */
@@ -478,16 +488,11 @@ export class FileWrites {
   /** Refuses a guest before anything is written, rather than after all chunks. */
   async #readForWrite(name: string, signal: AbortSignal | undefined) {
     const bucket = this.#bucket;
-    const startedAt = Math.ceil(bucket.host.wall());
+    const beforeNow = this.#beforeNow(name, []);
     const current = await bucket.current(name, "keep", signal);
     this.#assertAllowed(name);
-    const later = current.versions.filter(({ sibling }) => isAfterStart(sibling, startedAt, bucket.host.wall()));
-    if (later.length === 0) return current;
-    const clock = clockWithout(
-      current.clock,
-      later.map(({ sibling }) => sibling),
-    );
-    const versions = current.versions.filter((version) => !later.includes(version));
+    const { clock, siblings } = beforeNow(current, current.report);
+    const versions = current.versions.filter(({ sibling }) => siblings.some((one) => one === sibling));
     return { ...current, clock, versions, context: this.#contextOf(name, clock) };
   }
 
@@ -501,10 +506,13 @@ export class FileWrites {
     return { format: 1, ...contentOf(upload), id: upload.id, type: blob.type, at, offline };
   }
 
-  #writeManifest(name: string, manifest: Manifest | null, context: Context | undefined) {
-    const [key, { keep }] = [`files/${name}`, this.#bucket.manifests];
+  async #writeManifest(name: string, manifest: Manifest | null, context: Context | undefined) {
+    const bucket = this.#bucket;
+    const [key, { keep }] = [`files/${name}`, bucket.manifests];
     const write = () => (manifest === null ? keep.delete(key, { context }) : keep.put(key, manifest, { context }));
-    return this.#bucket.retrying(write, undefined, 0);
+    const written = await bucket.retrying(write, undefined, 0);
+    bucket.noteSeen(name, decodeContext(bucket.keyOf(name), written.context).clock);
+    return written;
   }
 
   /** Throws if a value cannot be unsealed, so that a wrong key replaces nothing. */
