@@ -231,6 +231,19 @@ test("a roster adds the students who sent nothing, and points out those who are 
   ]);
 });
 
+test.each([
+  ["Anna M.", "Meier, Anna", true],
+  ["A. Meier", "Anna Maria Meier", true],
+  ["Anna", "Anna Meier", true],
+  ["王 伟", "伟 王", true],
+  ["Anna S.", "Meier, Anna", false],
+  ["Anna A.", "Anna Schmidt", false],
+  ["Max M.", "Mia M.", false],
+  ["Max Müller", "Mia M.", false],
+])("%s and %s are one student: %s", (a, b, expected) => {
+  expect([isSameName(a, b), isSameName(b, a)]).toEqual([expected, expected]);
+});
+
 test("a mistyped number takes nothing from its owner, and the lecturer can assign the hand-in", () => {
   const [own, typo] = ["Anna Meier", "Anna Schmidt"].map((name, i): Entry => {
     const block = findHandIns(writeHandIn(homework, { name, number: "007" }, answers, i))[0]!;
@@ -238,7 +251,6 @@ test("a mistyped number takes nothing from its owner, and the lecturer can assig
   }) as [Entry, Entry];
   const counted = (entries: Entry[], roster?: (typeof student)[]) =>
     rowsOf(homework, entries, roster).flatMap(({ counts, number, entry }) => (counts ? `${number} ${entry.from}` : []));
-  expect(["Anna M.", "Anna S."].map((name) => isSameName(name, "Meier, Anna"))).toEqual([true, false]);
   expect(counted([own, typo])).toEqual(["007 Anna Meier", "007 Anna Schmidt"]);
   const roster = [
     { number: "007", name: "Meier, Anna" },

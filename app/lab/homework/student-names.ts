@@ -7,14 +7,30 @@ const wordsOf = (name: string): string[] =>
     .toLowerCase()
     .match(/\p{L}+/gu) ?? [];
 
-/** Whether one name has all the words of the other. An initial stands for any word that begins with it. */
+const isInitialOf = (letter: string, word: string): boolean => letter.length === 1 && word.startsWith(letter);
+
+/** Whether each of `words` is the initial of a different one of `others`, or the reverse. */
+function arePaired([word, ...rest]: readonly string[], others: readonly string[]): boolean {
+  if (word === undefined) return true;
+  const i = others.findIndex((other) => isInitialOf(word, other) || isInitialOf(other, word));
+  return (
+    i >= 0 &&
+    arePaired(
+      rest,
+      others.filter((_, j) => j !== i),
+    )
+  );
+}
+
+/** Whether one name has all the words of the other, in any order. An initial stands for one word. */
 export function isSameName(a: string, b: string): boolean {
   const [fewer = [], more = []] = [wordsOf(a), wordsOf(b)].sort((x, y) => x.length - y.length);
   if (fewer.length === 0) return a === b;
-  const isInitialOf = (letter: string, word: string): boolean => letter.length === 1 && word.startsWith(letter);
-  const isInOther = (word: string): boolean =>
-    more.some((other) => word === other || isInitialOf(word, other) || isInitialOf(other, word));
-  return fewer.every(isInOther) || fewer.join("") === more.join("");
+  const common = fewer.filter((word) => word.length > 1 && more.includes(word));
+  const rest = (words: string[]) => words.filter((word) => !common.includes(word));
+  if (fewer.every((word) => more.includes(word)) || fewer.join("") === more.join("")) return true;
+  // Initials alone would make "Max M." and "Mia M." one student.
+  return common.length > 0 && arePaired(rest(fewer), rest(more));
 }
 
 /** Whether the names have a word in common. Any name may be that of a student whose name is unknown. */
