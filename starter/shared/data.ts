@@ -35,11 +35,13 @@ export type Expense = z.infer<typeof Expense>;
 /** The options of the bucket "expenses". A record merges by field, so a new title does not undo a new amount. */
 export const EXPENSES = { ...record<Expense>(), schema: Expense };
 
-/** Ends a conflict between the receipts of an expense. A put replaces all versions. */
-export async function keepReceipt(receipts: Files, id: string, version: string): Promise<void> {
+export const RECEIPT_GONE = "Another device has replaced this receipt.";
+
+/** Ends a conflict between receipts, because a put replaces all versions. False if the version no longer exists. */
+export async function keepReceipt(receipts: Files, id: string, version: string): Promise<boolean> {
   const file = await receipts.get(id, { version });
-  if (file === undefined) throw new Error("Another device has replaced it.");
-  await receipts.put(id, file);
+  if (file !== undefined) await receipts.put(id, file);
+  return file !== undefined;
 }
 
 /** What the deletion of an account would remove. */

@@ -3,7 +3,7 @@
 import { edited, resolving } from "tabring/crdt";
 import { files } from "tabring/files";
 import { useBucket, useStore } from "tabring/react";
-import { EXPENSES, type Expense, keepReceipt } from "../shared/data.ts";
+import { EXPENSES, type Expense, RECEIPT_GONE, keepReceipt } from "../shared/data.ts";
 import { post } from "./session.ts";
 
 type Fields = Partial<Pick<Expense, "title" | "cents">>;
@@ -29,7 +29,9 @@ export function useExpenseWrites(expense: Expense, right: Right): ExpenseWrites 
     return {
       edit: (shown, fields) => expenses.update(id, edited(shown, { ...shown, ...fields })),
       choose: (fields) => expenses.update(id, resolving(expense, fields)),
-      chooseReceipt: (version) => keepReceipt(receipts, id, version),
+      chooseReceipt: async (version) => {
+        if (!(await keepReceipt(receipts, id, version))) throw new Error(RECEIPT_GONE);
+      },
       remove: () => expenses.delete(id),
     };
   const correct = (fields: Fields | null) => post("expenses/correct", { id, fields });
@@ -37,7 +39,7 @@ export function useExpenseWrites(expense: Expense, right: Right): ExpenseWrites 
     edit: (shown, { title, cents }) =>
       correct({ ...(title !== shown.title && { title }), ...(cents !== shown.cents && { cents }) }),
     choose: correct,
-    chooseReceipt: (receipt) => post("expenses/correct", { id, fields: {}, receipt }),
+    chooseReceipt: (receipt) => post("expenses/correct", { id, receipt }),
     remove: () => correct(null),
   };
 }

@@ -101,6 +101,11 @@ test("a group's first member chooses between the receipts of a former member", a
   await expect.poll(() => widthsIn(ada, "Rope")).toEqual([60, 70]);
   await expect(ada.page.getByRole("button", { name: "Keep this receipt" })).toHaveCount(0);
   await press(ada, "Remove");
+  await expect(items(ada, "Members")).toHaveCount(1);
+  const { key: id } = (await tabring.server.store.bucket("expenses").list())[0]!;
+  const correct = async (data: object) => (await ada.page.request.post("/api/expenses/correct", { data })).status();
+  expect(await correct({ id, receipt: "0".repeat(32) })).toBe(409);
+  expect(await correct({ id, receipt: "0".repeat(32), fields: null })).toBe(400);
   await ada.page.getByRole("button", { name: "Keep this receipt" }).last().click();
   await expect(row(ada, "Rope")).not.toContainText("several devices");
   await toggle(ada, "Rope");
