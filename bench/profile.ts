@@ -114,7 +114,8 @@ async function placeOf(
     maps.set(script, map);
   }
   const entry = map.findEntry(line, column);
-  if (!("originalSource" in entry)) return basename(script);
+  // Code that the bundler generated has an entry without a source.
+  if (!("originalSource" in entry) || !entry.originalSource) return basename(script);
   const source = relative(REPOSITORY, resolve(join(builtFolder, script, ".."), entry.originalSource));
   return `${source.replace(/^.*node_modules\//, "")}:${entry.originalLine + 1}`;
 }

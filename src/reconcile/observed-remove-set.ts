@@ -64,8 +64,13 @@ function withActors(items: ObservedSet["items"], seen: ObservedSet["seen"]): Obs
 }
 
 export function setToJson(set: ObservedSet): Json {
-  const sorted = (steps: Iterable<Step>) => [...steps].sort(([a], [b]) => (a < b ? -1 : 1));
-  return [FORMAT, sorted(set.seen), itemsOf(set).map((item) => [item, sorted(set.items.get(item)!)])];
+  const sorted = (steps: readonly Step[]) =>
+    steps.length < 2 ? steps : [...steps].sort(([a], [b]) => (a < b ? -1 : 1));
+  return [FORMAT, sorted([...set.seen]), itemsOf(set).map((item) => [item, sorted(set.items.get(item)!)])];
+}
+
+function isStep(json: unknown): json is Step {
+  return Array.isArray(json) && json.length === 2 && typeof json[0] === "string" && positiveOf(json[1]) !== undefined;
 }
 
 /** Reads a set from parsed JSON. Returns undefined if the JSON is not a valid set. */
@@ -74,11 +79,17 @@ export function setFromJson(json: unknown): ObservedSet | undefined {
   const seen = pairsOf(json[1], positiveOf);
   if (seen === undefined) return undefined;
   const set = { seen: new Map(seen), items: new Map<SetItem, readonly Step[]>() };
+  let hasDroppedActor = false;
   for (const entry of json[2] as unknown[]) {
     const [item, list] = Array.isArray(entry) ? (entry as unknown[]) : [];
-    const steps = pairsOf(list, positiveOf) ?? [];
-    if (!isItem(item) || steps.length === 0 || !steps.every((step) => hasSeen(set.seen, step))) return undefined;
-    set.items.set(item, steps);
+    if (!isItem(item) || !Array.isArray(list) || list.length === 0 || !list.every(isStep)) return undefined;
+    for (const step of list) {
+      if (!hasSeen(set.seen, step)) return undefined;
+      hasDroppedActor ||= !set.seen.has(step[0]);
+    }
+    set.items.set(item, list);
   }
-  return withActors(set.items, withoutStale(set.seen));
+  const current = withoutStale(set.seen);
+  // Each reader parses the whole set after every change, so the usual case must not copy the items again.
+  return hasDroppedActor || current.size < set.seen.size ? withActors(set.items, current) : set;
 }

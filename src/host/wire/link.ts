@@ -12,6 +12,7 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
 import type { Lane } from "../../core/dynamo/protocol/effect.ts";
 import { TabringError } from "../../base/errors.ts";
 import { LATE_AFTER_MS } from "../../base/limits.ts";
@@ -42,6 +43,7 @@ import {
 } from "./frame.ts";
 import { Handshake, type HandshakeOptions, refuseFrame } from "./handshake.ts";
 import { OutgoingLanes } from "./outgoing-lanes.ts";
+import { PatchReceiver, PatchSender } from "./patches.ts";
 import { FrameOpener, FrameSealer, SEAL_BYTES } from "./seal.ts";
 import { SendWindow } from "./send-window.ts";
 
@@ -58,6 +60,8 @@ export const LOW_WATER_BYTES = 32_768;
 const FOREGROUND_EXTRA_BYTES = 2 * BULK_ABOVE_BYTES;
 /** A frame that is sent anyway acknowledges the peer's data once this much of it has arrived. */
 const ACKNOWLEDGE_BYTES = 512;
+/** How much each lane remembers to send patches. The bulk lane has room for the largest value and one more version. */
+const HISTORY_BYTES_MAX = { medium: 2 * MEDIUM_BYTES_MAX, bulk: 2.25 * 1_048_576 };
 
 /** How long the handshake may wait for each of the peer's frames, of which there are at most three. */
 export const HANDSHAKE_MS_MAX = 5_000;
@@ -113,6 +117,7 @@ export type LinkEvent =
 export type LinkState = "greeting" | "proving" | "up" | "closed";
 
 export class Link {
+  readonly #self: NodeId;
   readonly #expectedPeer: NodeId | undefined;
   readonly #handshake: Handshake;
   readonly #handshakeMsMax: Millis;
@@ -133,6 +138,7 @@ export class Link {
     bulk: new LaneReceiver("bulk"),
     background: new LaneReceiver("background"),
   };
+  #patchReceivers: Partial<Record<LinkLane, PatchReceiver>> = {};
   /** Replaced when the handshake is done. */
   #window = new SendWindow(0);
   /** The window's total after each lane's last frame. */
@@ -156,6 +162,7 @@ export class Link {
   #extended: { readonly deadline: Millis; readonly until: Millis } | undefined;
 
   constructor(options: LinkOptions) {
+    this.#self = options.self;
     this.#expectedPeer = options.peer;
     this.#frameBytesMax = options.frameBytesMax;
     this.#handshake = new Handshake(options);
@@ -321,11 +328,20 @@ export class Link {
         }
         this.#window = new SendWindow(this.#now - this.#startedAt);
         if (step.guest !== undefined) this.#limitToGuest();
+        // A server cannot afford a history for each of its guests, nor let them expand a few bytes into many.
+        if (!isGuestId(this.#self) && !isGuestId(step.peer)) this.#usePatches();
         return [{ kind: "up", peer: step.peer, guest: step.guest }];
       case "refused":
         return this.#closed(step.error, `refused: ${step.error.code}`, undefined);
       default:
         return unreachable(step);
+    }
+  }
+
+  #usePatches(): void {
+    for (const lane of ["medium", "bulk"] as const) {
+      this.#lanes.patchers[lane] = new PatchSender(HISTORY_BYTES_MAX[lane]);
+      this.#patchReceivers[lane] = new PatchReceiver(HISTORY_BYTES_MAX[lane]);
     }
   }
 
@@ -350,6 +366,7 @@ export class Link {
     const frame = this.#lanes.frame(lane, notes, bytesMax);
     this.#window.onSent(frame.length, notes.ping, this.#now);
     this.#sentUpTo[lane] = this.#window.sent;
+    this.#lanes.patchers[lane]?.onSent(this.#lanes.senders[lane].dequeued, this.#window.sent);
     return frame;
   }
 
@@ -390,7 +407,8 @@ export class Link {
     for (const other of LANES) this.#receivers[other].excuse(this.#now);
     const messages = this.#receivers[lane].take(reader, frameBytes, this.#now);
     const events = this.#progress(true);
-    for (const bytes of messages) events.push({ kind: "message", bytes });
+    const patches = this.#patchReceivers[lane];
+    for (const bytes of messages) events.push({ kind: "message", bytes: patches?.receive(bytes) ?? bytes });
     return events;
   }
 
@@ -399,6 +417,8 @@ export class Link {
     for (const lane of LANES) if (notes[lane] !== undefined) this.#lanes.senders[lane].grant(notes[lane]);
     this.#queuedAtPeer = notes.queued;
     this.#window.onAnswer(notes.received, notes.pong, this.#now);
+    if (notes.received !== undefined)
+      for (const lane of LANES) this.#lanes.patchers[lane]?.onAcknowledged(notes.received);
     if (this.#window.isAsking) this.#pingSentAt = this.#now;
   }
 
@@ -508,6 +528,7 @@ export class Link {
     this.#state = "closed";
     this.#heldBack = false;
     this.#lanes.clear();
+    this.#patchReceivers = {};
     for (const lane of LANES) this.#receivers[lane].clear();
     return [{ kind: "closed", error, reason }];
   }

@@ -10,6 +10,7 @@
 import type { Lane } from "../../core/dynamo/protocol/effect.ts";
 import { LANES, LANE_SHARES, type LinkLane, laneFor } from "../../core/dynamo/protocol/link-progress.ts";
 import { LaneSender, type Notes } from "./frame.ts";
+import type { PatchSender } from "./patches.ts";
 
 interface Entry {
   /** For each faster lane, how many messages it had queued before this one. */
@@ -71,6 +72,8 @@ export class OutgoingLanes {
     bulk: new LaneSender("bulk"),
     background: new LaneSender("background"),
   };
+  /** The lanes that send patches. */
+  patchers: Partial<Record<LinkLane, PatchSender>> = {};
   readonly #slower: Partial<Record<LinkLane, SlowerLane>> = {
     medium: new SlowerLane(this.senders.medium, [this.senders.foreground]),
     bulk: new SlowerLane(this.senders.bulk, [this.senders.foreground, this.senders.medium]),
@@ -84,7 +87,12 @@ export class OutgoingLanes {
   enqueue(bytes: Uint8Array, lane: Lane, stream: string | undefined): boolean {
     if (lane === "background") return this.senders.background.enqueue(bytes);
     const taken = laneFor(bytes.length, (each) => this.#slower[each]!.holds(stream));
-    if (!this.senders[taken].enqueue(bytes, this.#sharers)) return false;
+    const [sender, patcher] = [this.senders[taken], this.patchers[taken]];
+    const isQueued =
+      patcher === undefined
+        ? sender.enqueue(bytes, this.#sharers)
+        : patcher.send(bytes, sender.enqueued, (sent) => sender.enqueue(sent, this.#sharers));
+    if (!isQueued) return false;
     this.#slower[taken]?.onEnqueued(stream);
     return true;
   }
@@ -121,6 +129,7 @@ export class OutgoingLanes {
   }
 
   clear(): void {
+    this.patchers = {};
     for (const lane of LANES) {
       this.senders[lane].clear();
       this.#slower[lane]?.clear();

@@ -162,7 +162,7 @@ export class BucketLists<Value> {
       const show = (): void => {
         const shown = key.shown();
         const before = entry;
-        entry = shown && this.#kept(before, shown, this.#liveEntry(shown));
+        entry = shown && this.#kept(before, shown, this.#liveEntry(shown, undefined, before));
         const error = this.#logged(key.refusal()) ?? (shown && this.#failures.get(shown)?.error);
         conflict = shown && this.#conflicts.get(shown);
         const next = conflict?.values ?? (entry ? [entry.value] : NO_VALUES);
