@@ -29,6 +29,8 @@ interface NodeOptions extends Partial<StoreParts> {
   readonly random: Random;
   readonly guest?: Guest | undefined;
   readonly cache: boolean;
+  /** The same for the stores that follow each other in one tab. By default, each node has its own tab. */
+  readonly tab?: number;
   /** The members that a server would list to a guest. */
   readonly present: () => NodeId[];
   readonly setCut?: StoreTransport["setCut"];
@@ -90,7 +92,7 @@ export abstract class MemoryNodes {
 
   /** Assembles the store of node `n`. The caller opens the store and connects its transport. */
   protected assemble(n: number, cluster: string, options: NodeOptions) {
-    const { node = nodeId(n), cache, present, setCut = () => undefined, ...parts } = options;
+    const { node = nodeId(n), tab = n, cache, present, setCut = () => undefined, ...parts } = options;
     const { guest, random } = options;
     const { clock } = this;
     const secret = new Uint8Array(32);
@@ -119,7 +121,7 @@ export abstract class MemoryNodes {
       transport,
       clock,
       zone: `zone-${n}`,
-      [cache ? "device" : "unusedDevice"]: device.disk(),
+      [cache ? "device" : "unusedDevice"]: device.disk(tab),
       closedTabs: async () => this.#closedTabs(link.self, device),
       discard: async () => void this.discarded.push(n),
       // A test that cuts the network expects its nodes to notice within seconds, however long they were idle.

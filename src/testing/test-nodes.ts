@@ -80,6 +80,7 @@ export class TestNodes extends MemoryNodes {
       random,
       light,
       cache,
+      tab: index,
       zone: this.#zones[browser]!,
       ...parts,
       ...(isServer && { ...testServerParts(identity.node!, parts), storage: this.#serverStorage(n) }),

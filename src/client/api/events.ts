@@ -53,7 +53,7 @@ export interface StoreEvents {
    * - "many-siblings": the key has 25 or more siblings. Read it and write with the context of that read, because at 100
    *   siblings puts fail with a `TooManySiblingsError`. Repair is not subject to this limit. It also fires if the key's
    *   siblings are too large to send to another node together.
-   * - "long-clock": the key's version vector has 64 or more writers.
+   * - "long-clock": a put has brought the key's version vector to 64 writers, or to 128, 256 and so on.
    * - "clocks-differ": in a last-write-wins bucket, a put replaced a version whose timestamp is `count` milliseconds
    *   later than its own, which is more than ten seconds. One of the two writers has a wrong clock.
    *

@@ -4,7 +4,7 @@
 
 import type { Store } from "../api.ts";
 import { Prng } from "../../base/prng.ts";
-import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import { isGuestId, personIn } from "../../core/dynamo/protocol/person.ts";
 import { floorOf, horizonOf } from "../../core/dynamo/horizon/horizon.ts";
 import { bucketOf } from "../../core/dynamo/membership/buckets.ts";
 import {
@@ -16,13 +16,18 @@ import {
 } from "../../core/dynamo/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";
-import { OperationDots } from "../../core/dynamo/replica/operation-dots.ts";
+import { type Bequest, OperationDots } from "../../core/dynamo/replica/operation-dots.ts";
 import { getQuorum, writersOf } from "../../core/dynamo/requests/request-quorum.ts";
 import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import type { Contact } from "./departure.ts";
 import { DeviceLinks } from "./device-links.ts";
 import { Doubt } from "./doubt.ts";
 import type { NodeHost } from "./node-host.ts";
+
+interface LeftActors {
+  readonly writer: string;
+  readonly dots: Bequest;
+}
 
 export class ClusterContact {
   readonly links: DeviceLinks;
@@ -341,5 +346,25 @@ export class ClusterContact {
       this.#dots = { node, chooser: new OperationDots(node, prng) };
     }
     return this.#dots.chooser;
+  }
+
+  /** Continues the actors of the tab's previous page, so that a reload adds no entry to the clocks. Never rejects. */
+  async inheritActors(): Promise<void> {
+    const left = (await this.#host.parts().device?.handover?.take()) as LeftActors | undefined;
+    if (left?.writer === this.#writer) this.dots().inherit(left.dots);
+  }
+
+  /** Leaves this page's actors to the tab's next page. Any later write of this one gets a new actor. */
+  leaveActors(): void {
+    const dots = this.#dots?.chooser.bequest ?? [];
+    this.#dots = undefined;
+    if (dots.length > 0)
+      this.#host.parts().device?.handover?.leave({ writer: this.#writer, dots } satisfies LeftActors);
+  }
+
+  /** An actor's name tells whether its writer is a member, a light client or a certain guest, and must stay true. */
+  get #writer(): string {
+    const { node, light } = this.#host.parts();
+    return personIn(node) ?? (light === true ? "light" : node);
   }
 }

@@ -256,7 +256,7 @@ export class Device {
       return reading;
     };
     // Other tabs may have delivered outbox entries while this page was away.
-    const loading = read(this.outbox.deletions());
+    const loading = Promise.all([read(this.outbox.deletions()), this.contact.inheritActors()]);
     await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => this.#endOpening());
   }
 
@@ -294,6 +294,7 @@ export class Device {
     this.outbox.log.seal();
     this.outbox.pages.close();
     this.#writer.close();
+    if (this.isOpen && !hasDeparted) this.contact.leaveActors();
     this.#saved.close();
     this.#catchUp();
     this.files.open(undefined);

@@ -37,6 +37,7 @@ import {
   includes,
   isConditional,
   isProvisional,
+  isStored,
   needsRead,
   recordOf,
   released,
@@ -538,6 +539,7 @@ export class Drafts {
     const { guess, clearsUntil } = row.state === "draft" ? (conditions ?? row) : row;
     const others = clock.filter(({ actor }) => actor !== row.write!.actor);
     if (guess === row.guess && clearsUntil === row.clearsUntil && descends(row.clock, others)) return;
+    this.#device.contact.dots().onContext(draft.key, others);
     this.#replace(row, { ...widened(row, others), guess, clearsUntil });
     for (const later of conditions === undefined ? [] : this.of(draft.key))
       if (later.order > draft.order && later.row !== undefined && includes(later.row, row)) this.#widen(later, others);
@@ -619,6 +621,8 @@ export class Drafts {
     // Under last-write-wins, a write also replaces the outbox entries of earlier sessions and other tabs.
     const replaced = policy === undefined ? [] : this.#device.rowsToRead(key).filter((row) => row.order < order);
     const context = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
+    // An earlier page's entry that no node has yet may still be merged, or be sent under another dot.
+    if (this.#device.outbox.rowsOf(key).every(isStored)) contact.dots().resume(key);
     return contact.dots().assign(key, context === write.context ? write : { ...write, context }, policy);
   }
 

@@ -3,6 +3,7 @@
 import type { Rights } from "../../core/extensions/access/rights.ts";
 import type { Heard } from "../../core/dynamo/membership/cluster-state.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { DeviceDisk } from "../../host/driver/device-disk.ts";
 import type { Driver } from "../../host/driver/driver.ts";
 import type { HandIn } from "../../host/driver/hand-in.ts";
 import type { Clock, ReplicaView, Storage } from "../../host/driver/ports.ts";
@@ -32,6 +33,7 @@ export interface NodeHost {
     readonly copyBytesMax?: number | undefined;
     readonly clock: Clock;
     readonly storage: Pick<Storage, "read">;
+    readonly device?: Pick<DeviceDisk, "handover"> | undefined;
     readonly neighbour?: (() => Promise<ReplicaView | undefined>) | undefined;
     readonly zone: string;
     readonly browserZone?: ((onKnown: () => void) => string | undefined) | undefined;

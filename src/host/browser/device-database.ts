@@ -16,12 +16,14 @@ import {
   type DeviceDisk,
   type DeviceEntry,
   type DeviceListener,
+  type Handover,
   LostDatabaseError,
   UNLISTED,
 } from "../driver/device-disk.ts";
 import { TRANSACTION_MS, deleteDatabase, inTime, isBlocked, openInTime, retried } from "./database-calls.ts";
 import { blobNames, forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
 import { pageClock } from "./page-clock.ts";
+import { tabHandover } from "./tab-handover.ts";
 
 const STORE = "values";
 /** The time that a slow disk may take for each entry, on top of TRANSACTION_MS. */
@@ -37,6 +39,7 @@ export const deviceName = (cluster: string, person?: string): string =>
   `tabring/${cluster}/device${person ? `/${person}` : ""}`;
 
 export class DeviceDatabase implements DeviceDisk {
+  readonly handover: Handover;
   readonly #name: string;
   #listener: DeviceListener | undefined;
   #channel: BroadcastChannel | undefined;
@@ -54,6 +57,7 @@ export class DeviceDatabase implements DeviceDisk {
 
   constructor(cluster: string, person?: string) {
     this.#name = deviceName(cluster, person);
+    this.handover = tabHandover(this.#name, STORE, (work) => this.#attempt(work, 1));
   }
 
   open(listener: DeviceListener): void {

@@ -45,7 +45,15 @@ export interface DeviceListener {
   outdated?(): void;
 }
 
+/** Passes plain data from a page to the next page of its tab. It may be lost, but never reaches two pages. */
+export interface Handover {
+  leave(value: unknown): void;
+  /** Resolves with what the previous page has left, or undefined. Never rejects. */
+  take(): Promise<unknown>;
+}
+
 export interface DeviceDisk {
+  readonly handover?: Handover;
   open(listener: DeviceListener): void;
   /**
    * The entries whose names begin with the prefix, except those that continue with U+FFFF twice. With `isNamesOnly`,
@@ -66,10 +74,13 @@ export class MemoryDevice {
   /** While true, any write that adds data is rejected. */
   isFull = false;
   readonly #listeners = new Set<DeviceListener>();
+  readonly #left = new Map<number, unknown>();
 
-  disk(): DeviceDisk {
+  /** Successive stores with the same `tab` are like the pages of one tab. */
+  disk(tab?: number): DeviceDisk {
     let own: DeviceListener | undefined;
     return {
+      ...(tab !== undefined && { handover: this.#handoverOf(tab) }),
       open: (listener) => void this.#listeners.add((own = listener)),
       read: async (prefix, isNamesOnly) => {
         const entries = [...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`);
@@ -86,6 +97,17 @@ export class MemoryDevice {
         for (const listener of this.#listeners) if (listener !== own) listener.changed(structuredClone(entries));
       },
       close: () => void this.#listeners.delete(own!),
+    };
+  }
+
+  #handoverOf(tab: number): Handover {
+    return {
+      leave: (value) => void this.#left.set(tab, structuredClone(value)),
+      take: async () => {
+        const value = this.#left.get(tab);
+        this.#left.delete(tab);
+        return value;
+      },
     };
   }
 }

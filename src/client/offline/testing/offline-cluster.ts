@@ -106,7 +106,7 @@ export class OfflineCluster {
 
   async #start(tab: Tab): Promise<void> {
     this.#cut();
-    this.memory.partsOf = () => ({ device: tab.device?.disk() });
+    this.memory.partsOf = () => ({ device: tab.device?.disk(this.tabs.indexOf(tab)) });
     tab.store = await this.memory.start(tab.node, tab.isLight);
     this.memory.partsOf = undefined;
   }

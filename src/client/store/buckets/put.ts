@@ -30,6 +30,8 @@ interface Known {
   clock: Clock;
   /** The write also replaces the versions that existed at the call, although the page had not seen them. */
   readonly replacesUnseen: boolean;
+  /** The previous page of this tab has written the key. */
+  readonly wasWritten: boolean;
   /** The hidden values that the write leaves in place. Undefined if it replaces those too, as of an unread key. */
   readonly hidden: readonly Version[] | undefined;
   /** A live value or list has shown the key as missing. That is a read too, although it has left no clock. */
@@ -212,9 +214,15 @@ export class Put<Value> implements WriteCall {
     // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
     const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
     const erased = isShown && this.#steps.erasesHidden ? followed.set.clock : [];
+    // The last write of the tab's previous page is older than this call. Replacing it from the start, and not only after
+    // the read, lets the write continue that page's actor.
+    const isUnread = this.#replacesSeen && seen === undefined && this.#given.context === undefined;
+    const mayInherit = isUnread && this.#steps.versions.seal === undefined;
+    const inherited = mayInherit ? host.device.contact.dots().inheritedDot(address) : undefined;
     return {
       address,
-      clock: joinClocks(clock, erased),
+      clock: joinClocks(clock, inherited ? [inherited] : erased),
+      wasWritten: inherited !== undefined,
       replacesUnseen: wantsAll && !isShown,
       hidden: sparesHidden && seen !== undefined ? host.seen.hiddenOf(address) : undefined,
       wasShownMissing,
@@ -251,7 +259,7 @@ export class Put<Value> implements WriteCall {
   #readsOf(address: Key): Terms["reads"] {
     const { host, versions, isLastWriteWins } = this.#steps;
     const asked = this.#asked;
-    const { replacesUnseen, isBehind } = this.#knownAt(address);
+    const { replacesUnseen, isBehind, wasWritten } = this.#knownAt(address);
     const seen = host.seen.of(address);
     if (asked.finds !== undefined) return "always";
     // An earlier put has read the key since.
@@ -260,6 +268,7 @@ export class Put<Value> implements WriteCall {
     if (asked.isCallersId === true || isLastWriteWins(address, asked)) return "always";
     const isProbablyNew =
       (this.#plain?.length ?? Infinity) <= PRESUMED_BYTES_MAX &&
+      !wasWritten &&
       !host.device.knows(address) &&
       host.device.contact.isEveryCopyComplete(address, undefined) &&
       host.guest()?.followRefusal({ prefix: address, isOneKey: true }) === undefined;

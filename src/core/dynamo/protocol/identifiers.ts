@@ -37,7 +37,7 @@ export const MERGED_VALUE_BYTES_MAX = 8 * VALUE_BYTES_MAX;
 export const SIBLINGS_WARN = 25;
 /** The maximum number of siblings that a decoder accepts in a record. Repair may merge more than a client may write. */
 export const SIBLINGS_DECODED_MAX = 4_096;
-/** A client's write to a key with this many clock entries emits a trace event. */
+/** A write that brings a key's clock to this many entries, or to a higher power of two, emits a trace event. */
 export const CLOCK_ENTRIES_WARN = 64;
 /**
  * The most entries that a decoder accepts. Stored clocks can have more than 65,536, and

@@ -7,14 +7,16 @@
  * same dot: the next one after those that the context covers.
  *
  * A clock entry (actor, n) claims all of the actor's first n dots. An actor is therefore reused only if the context of
- * the next put covers its last dot; otherwise the put gets a new actor. Actors are kept in memory only, so a restart
- * always begins with new ones. On a long clock, the coordinator replaces a new actor with a lent one
+ * the next put covers its last dot; otherwise the put gets a new actor. Actors are never stored, because a restored
+ * disk would reuse their dots. A restart therefore begins with new ones, unless the previous instance has handed its
+ * own to this one alone (`bequest`). On a long clock, the coordinator replaces a new actor with a lent one
  * (`lent-actors.ts`). That costs a round trip for each put, so a node that keeps writing a key stops borrowing.
  *
  * Limits: KEYS_MAX keys, evicting the least recently written first, and SIBLINGS_MAX actors per key.
  */
 
 import { LatestMap } from "../../../base/bounded-map.ts";
+import { hash52 } from "../../../base/hash52.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { type Clock, type Dot, counterOf, joinClocks } from "./dvvset.ts";
 import { SIBLINGS_MAX } from "../../../base/limits.ts";
@@ -22,9 +24,18 @@ import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
 
 const KEYS_MAX = 4_096;
+/** Actors are handed on only for clocks of this length, so that most pages have nothing to hand on. */
+const CROWDED_ENTRIES = 4;
+const BEQUEST_MAX = 256;
 /** After this many loans for one key, a node adds its own actor, up to SPARE_ENTRIES_MAX spare entries. */
 export const LOANS_MAX = 16;
 export const SPARE_ENTRIES_MAX = 1_024;
+
+/**
+ * The last dot of each key, by the key's hash, because it may be left where no key's name should stay. If two hashes
+ * collide, an actor moves to a key that has none of its dots, which is harmless.
+ */
+export type Bequest = readonly (readonly [hash: number, last: Dot])[];
 
 export class OperationDots {
   readonly #self: NodeId;
@@ -33,6 +44,8 @@ export class OperationDots {
   readonly #last = new LatestMap<Key, readonly Dot[]>(KEYS_MAX);
   /** How often a dot was borrowed for each key, and the last such dot if its put was rejected. */
   readonly #loans = new LatestMap<Key, { readonly count: number; readonly unused?: Dot }>(KEYS_MAX);
+  readonly #crowded = new LatestMap<Key, true>(BEQUEST_MAX);
+  #inherited = new Map<number, Dot>();
 
   constructor(self: NodeId, random: Prng) {
     this.#self = self;
@@ -41,6 +54,40 @@ export class OperationDots {
 
   get memory(): unknown {
     return [new Map(this.#last), [...this.#loans]];
+  }
+
+  /** The actors that a successor may continue. This instance must assign no dot afterwards. */
+  get bequest(): Bequest {
+    const bequest = new Map(this.#inherited);
+    for (const key of this.#crowded.keys()) {
+      const dot = this.#last.get(key)?.[0];
+      if (dot !== undefined) bequest.set(hash52(key), dot);
+    }
+    return [...bequest].slice(-BEQUEST_MAX);
+  }
+
+  /** Takes over a predecessor's `bequest`, which no other instance may get. */
+  inherit(bequest: Bequest): void {
+    this.#inherited = new Map(bequest);
+  }
+
+  /** The dot of a predecessor's last put of the key, unless this instance has continued its actor. */
+  inheritedDot(key: Key): Dot | undefined {
+    return this.#inherited.size === 0 ? undefined : this.#inherited.get(hash52(key));
+  }
+
+  /** Lets the key's first put continue the inherited actor, which it does under the same rule as any other. */
+  resume(key: Key): void {
+    const dot = this.inheritedDot(key);
+    if (dot === undefined || this.#last.has(key)) return;
+    this.#inherited.delete(hash52(key));
+    this.#last.set(key, [dot]);
+    this.#crowded.set(key, true);
+  }
+
+  /** A put of the key has got this context, possibly after its dot. */
+  onContext(key: Key, context: Clock): void {
+    if (context.length >= CROWDED_ENTRIES) this.#crowded.set(key, true);
   }
 
   /** Returns the write with an actor assigned. `policy` is the write's conflict policy in this node's view. */
@@ -56,6 +103,7 @@ export class OperationDots {
       this.#loans.set(key, { count });
       return withLoan({ ...write, context, policy: lastWins ? policy : write.policy }, unused);
     }
+    this.onContext(key, context);
     const used = last.find(({ actor, counter }) => counterOf(context, actor) === counter);
     const actor = used?.actor ?? ((this.#self + this.#random.hex(8)) as Actor);
     const others = last.filter((dot) => dot !== used).slice(0, SIBLINGS_MAX - 1);

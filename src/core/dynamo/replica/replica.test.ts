@@ -259,16 +259,16 @@ describe("client writes", () => {
   });
 
   // Paper: D25.
-  test("trace warnings start at the 64th clock entry, and the clock is never truncated", () => {
+  test("a warning is traced at the 64th clock entry and at the 128th, and the clock is never truncated", () => {
     const f = new Fixture();
     const warned = () => f.notes.flatMap((note) => (note.what === "long-clock" ? [note.entries] : []));
-    for (let n = 1; n <= 65; n++) {
+    for (let n = 1; n <= 129; n++) {
       const seen = [...f.disk.values()][0]?.set.clock ?? [];
       f.restart();
       f.replica.mint(key, write(n, { context: seen }), 0, "record", origin(n));
       f.settle();
       expect([...f.disk.values()][0]!.set.clock).toHaveLength(n);
-      expect(warned()).toEqual([64, 65].filter((entries) => entries <= n));
+      expect(warned()).toEqual([64, 128].filter((entries) => entries <= n));
     }
     expect([...f.disk.values()][0]!.set.siblings).toHaveLength(1);
   });

@@ -652,7 +652,8 @@ export class Replica implements DiskOwner {
     if (before === undefined && !this.#ensureRoom(state.key, place, origin)) return;
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
     const entries = set.clock.length;
-    if (entries >= CLOCK_ENTRIES_WARN) this.#env.note({ what: "long-clock", key: state.key, entries });
+    const hasDoubled = Math.clz32(entries) < Math.clz32(all.clock.length);
+    if (entries >= CLOCK_ENTRIES_WARN && hasDoubled) this.#env.note({ what: "long-clock", key: state.key, entries });
     this.ages.onWrite(state.key, all, set, this.#env.now);
     const fresh = existing === undefined;
     if (this.#env.isQuiet !== true)

@@ -20,6 +20,8 @@ export class Database {
   readonly #clock: Clock;
   readonly #latencyMs: Millis;
   readonly #listeners = new Map<DeviceListener, Process>();
+  /** What the last page to close has left. Any page may take it, which covers a reload and a duplicated tab. */
+  #left: unknown;
 
   constructor(clock: Clock, latencyMs: Millis) {
     this.#clock = clock;
@@ -40,6 +42,15 @@ export class Database {
         });
       });
     return {
+      handover: {
+        leave: (value) => void (page.hasCrashed || (this.#left = structuredClone(value))),
+        take: () =>
+          transact(() => {
+            const value = this.#left;
+            this.#left = undefined;
+            return value;
+          }).catch(() => undefined),
+      },
       open: (listener) => void this.#listeners.set((own = listener), page),
       read: (prefix, isNamesOnly) =>
         transact((): DeviceEntry[] => {
