@@ -26,6 +26,7 @@ export class TabringError extends Error {
  *
  * - `rights`: the guest's role does not allow the action
  * - `limit`: the request exceeds a limit for guests
+ * - `quota`: the person has reached the role's limit on stored bytes
  * - `invalid`: the server's check has refused the write; see `issues`
  * - `unchecked`: the role requires a check that no reachable member has
  * - `members-only`: the call needs the cluster's secret
@@ -932,10 +933,14 @@ export class TableRestoreError extends TabringError {
   /**
    * What went wrong. After "unavailable" and "interrupted", the new table may still appear, complete.
    *
+   * - "no-server": the cluster has no server that keeps the history and backups of tables.
+   * - "no-history": the table has no history.
    * - "not-covered": the moment is too old, in the future, or in a gap.
    * - "exists": the new name is taken.
    * - "corrupt": a checksum failed.
    * - "failed": the tables are full, or the restore was cancelled.
+   * - "unavailable": the server did not answer, is busy, or has no current copy of the tables.
+   * - "interrupted": the server stopped, failed or lost the tables' leader during the restore.
    */
   readonly reason:
     | "no-server"

@@ -4,6 +4,10 @@ import { posix } from "node:path";
 
 /** The page that now covers the topic of each removed page. */
 const MOVED: Readonly<Record<string, string>> = {
+  "docs/edge-cases.html": "docs/writing.html",
+  "docs/error-reasons.html": "docs/errors.html",
+  "docs/guarantee-details.html": "docs/guarantees.html",
+  "docs/refused-writes.html": "docs/offline.html#refused-writes",
   "docs/large-rings.html": "docs/limits.html#clusters",
   "docs/point-in-time.html": "docs/history.html#restore-a-table-to-a-past-moment",
 };

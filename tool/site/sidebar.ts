@@ -36,13 +36,13 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Integrations: docs("frameworks", "sveltekit", "queries", "node", "adapters"),
   "Test your application": docs("playwright", "playwright-reference", "test-cluster", "inspector"),
   Reference: [
-    ...docs("reference", "store-options", "bucket-options", "events", "errors", "error-reasons"),
+    ...docs("reference", "store-options", "bucket-options", "events", "errors"),
     ...docs("server-options", "server-api", "commands"),
     ...docs("guarantees", "writing", "limits", "security", "performance", "comparison"),
     "CHANGELOG.md",
     "SECURITY.md",
   ],
-  "Details and edge cases": [...docs("guarantee-details", "refused-writes"), ...docs("edge-cases", "table-edge-cases")],
+  "Details and edge cases": docs("table-edge-cases"),
   Teach: docs("exercises", "teaching", "homework", "checker", "writing-exercises"),
   Internals: [
     ...docs("internal-terms", "storage", "testing"),

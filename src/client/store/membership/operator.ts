@@ -8,6 +8,16 @@ import type { ChangeRefusal, MembershipChange } from "../../../core/dynamo/membe
 
 /** A membership change was rejected, and nothing was changed. `reason` is a stable code; the message is for people. */
 export class MembershipChangeError extends TabringError {
+  /**
+   * - "not-ready": this node is not a member at the moment.
+   * - "unknown-node": the cluster has no member with this id.
+   * - "already-departed": the member has already left or been removed.
+   * - "last-member": no other member could take over the data.
+   * - "too-few-copies": some data would have too few copies. Wait until the others have finished copying.
+   * - "still-reachable": the member is running, so it can leave by itself without losing data.
+   * - "drawn-tokens": the cluster was created with `placement` 1 or 2, in which tokens cannot move.
+   * - "outdated": the ring has changed since the change was planned. Plan it again.
+   */
   readonly reason: ChangeRefusal["code"];
   constructor(refusal: ChangeRefusal) {
     super("membership-change", messageOf(refusal));
