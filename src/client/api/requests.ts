@@ -21,7 +21,8 @@ export interface GetOptions {
    *
    * With pr + pw > n, a read sees every previously acknowledged write, whichever nodes were down in between, as long as
    * the key's owners do not change. In exchange, the request fails immediately with a `QuorumError` when too few owners
-   * are reachable or too many of them are still joining.
+   * are reachable or too many of them are still joining. In a bucket with `offline: "keep"`, it resolves with
+   * `reached: false` instead, if any node replies.
    */
   readonly pr?: number;
   /**
@@ -36,8 +37,8 @@ export interface GetOptions {
 /** Options for writing or deleting a key. */
 export interface PutOptions {
   /**
-   * The context from the preceding read. The write replaces the versions that the read returned. Without a context, the
-   * write replaces nothing, and its value may become a sibling of the existing values.
+   * The context from the preceding read. The write replaces the versions that the read returned. Without a context,
+   * `store.put` replaces nothing, and a bucket follows its option `overwrites`.
    */
   readonly context?: Context | undefined;
   /** The number of nodes that must store the write, 1 to n. Defaults to the bucket's setting, or else the cluster's. */
@@ -75,9 +76,9 @@ export interface PutOptions {
    */
   readonly operation?: string;
   /**
-   * The value's time to live in milliseconds. After that time, by the reader's wall clock, reads omit the value and
-   * then delete it. Without this option, `update` keeps the key's expiry time and any other write never expires. Pass
-   * `Infinity` to `update` to remove the expiry time.
+   * The value's time to live in milliseconds. After that time, reads omit the value and then delete it. Without this
+   * option, `update` keeps the key's expiry time and any other write never expires. Pass `Infinity` to `update` to
+   * remove the expiry time.
    *
    * A value that seems to have expired over 30 days ago is hidden, but deleted only once other writes confirm the date.
    * In a cluster that forgets, a server also deletes unread values, a day or more after their deadline. `create`
