@@ -115,6 +115,12 @@ describe("a start that fails prints one line and exits with code 1", () => {
   });
 });
 
+test("flags that cannot be combined end the server with a message, and without a stack", async () => {
+  const child = await start(["--forget-after", "1d"]);
+  expect(await child.ended()).toBe(1);
+  expect(child.errors).toMatch(/^The options cannot be used: .*\n$/);
+});
+
 test("by default the server reports that it is local only, and how to allow other devices", async () => {
   const child = await start(["--static", "app"]);
   await child.printed(lastLine);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { iceServersOf } from "../src/server/ice-refresh.ts";
-import { settingsFrom, UsageError } from "./settings.ts";
+import { HELP, settingsFrom, UsageError } from "./settings.ts";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 
@@ -115,4 +115,9 @@ test("the node's flags take units, and repeated list flags accumulate", () => {
     removeAfterMs: 600_000,
     quorum: { n: 5, w: 3 },
   });
+});
+
+test("the help sets the meaning of a long flag on a line of its own", () => {
+  expect(HELP).toMatch(/^ {2}--mailbox-limits LIST\n {23}sizes/m);
+  expect(HELP).toMatch(/^ {2}--connection-limit N how/m);
 });

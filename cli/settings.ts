@@ -82,7 +82,9 @@ export const HELP = [
   "",
   "Introduces the tabs and phones of a cluster to each other, and prints the invite link.",
   "",
-  ...ROWS.map(({ flag, meaning }) => `  ${flag.padEnd(21)}${meaning}`),
+  ...ROWS.map(
+    ({ flag, meaning }) => `  ${flag.length < 21 ? flag.padEnd(21) : `${flag}\n${" ".repeat(23)}`}${meaning}`,
+  ),
 ].join("\n");
 
 /** @throws UsageError */
