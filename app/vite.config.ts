@@ -6,6 +6,7 @@ import { CSS_TARGET } from "../tool/browsers/minimum-versions.ts";
 import { withSlimSimplePeer } from "../tool/package/slim-simple-peer.ts";
 import { demoManual } from "../tool/site/demo-manual.ts";
 import { offlineBuild } from "./offline/offline-build.ts";
+import { shopChunks } from "./shop-chunks.ts";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 
@@ -32,7 +33,13 @@ export default defineConfig({
     assetsInlineLimit: 0,
     // Warnings about slow plugins would only distract from the output of `npm start`.
     // Legal comments stay, because they hold the licence of simple-peer.
-    rolldownOptions: { checks: { bundlerTimings: false }, output: { comments: { legal: true } } },
+    rolldownOptions: {
+      checks: { bundlerTimings: false },
+      output: {
+        comments: { legal: true },
+        codeSplitting: { groups: [shopChunks()] },
+      },
+    },
     modulePreload: { polyfill: false },
   },
   server: { fs: { allow: [".."] } },

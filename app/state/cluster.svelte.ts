@@ -2,7 +2,8 @@
  * The page's view of this tab's node: its phase and status, the other nodes, the trace, and any injected faults.
  *
  * The page renders snapshots. It takes one on each store event, and also every few seconds because the hint count
- * changes without an event. An unchanged snapshot causes no re-render.
+ * changes without an event. An unchanged snapshot causes no re-render. While tabs join, the ring changes many times a
+ * second, and drawing each change would take the CPU from the join, so snapshots are at least SNAPSHOT_MS apart.
  */
 
 import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/client/api.ts";
@@ -12,6 +13,8 @@ import type { Note } from "../../src/core/dynamo/protocol/note.ts";
 import { MEMBERS_MAX, type NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { serveAccessCalls } from "../../src/client/bindings/access-relay.ts";
 import { serveKeyReports } from "../../src/client/bindings/key-reports.ts";
+import { throttle } from "../../src/client/bindings/throttle.ts";
+import { pageClock } from "../../src/host/browser/page-clock.ts";
 import { type Invite, isLight } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";
@@ -25,6 +28,7 @@ import { votingZoneIn } from "./voting-tab.ts";
 export type OpenStore = (options: OpenStoreOptions) => Promise<Store>;
 
 const REFRESH_MS = 3_000;
+const SNAPSHOT_MS = 200;
 /** How long the shop waits for its cluster before showing the data saved on this device. */
 const PATIENCE_MS = 3_000;
 /** A rejection is shown until the rejected node has stopped retrying for this long. */
@@ -58,6 +62,7 @@ export class ClusterState {
   #faultChannel: FaultChannel | undefined;
   #stop = new AbortController();
   #traced = 0;
+  #views = 0;
   #taken = "";
   #refusalTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -255,8 +260,12 @@ export class ClusterState {
   }
 
   #listen(store: Store, signal: AbortSignal): void {
-    // The store announces its status whenever its members change. Reading `store.status` would compute it again.
-    store.on("status", (status) => this.#take(store, status), { signal });
+    const take = throttle(
+      pageClock,
+      () => SNAPSHOT_MS,
+      () => void (signal.aborted || this.#take(store)),
+    );
+    store.on("status", take, { signal });
     store.on("trace", ({ note }) => this.#note(note), { signal });
     store.on("refused", (refusal) => this.#refused(refusal), { signal });
     // The cluster removed this tab and continued without it. The tab has handed over its data, so it can rejoin.
@@ -291,14 +300,15 @@ export class ClusterState {
     if (this.store !== undefined && this.invite.grant === undefined) void setShopBuckets(this.store);
   }
 
-  #take(store: Store, status = store.status): void {
+  #take(store: Store): void {
+    const { status } = store;
     const cuts = store.faults.current;
     this.#faultChannel?.introduce(status.node);
     const nodes = store.nodes();
     // One peer rejected this tab but another accepted it, so the first peer was not part of the cluster.
     if (this.phase === "failed" && MEMBER_STATES.has(status.state)) this.#isReady();
     // Exclude a light client's view age and the last contact times from the comparison; they change constantly.
-    const taken = JSON.stringify([{ ...status, light: undefined }, nodes, cuts], (name, value: unknown) =>
+    const taken = JSON.stringify([{ ...status, light: undefined }, nodes, cuts, this.#views], (name, value: unknown) =>
       name === "lastContact" ? undefined : value,
     );
     if (taken === this.#taken) return;
@@ -311,7 +321,7 @@ export class ClusterState {
 
   #note(note: Note): void {
     // Owners can change while every node keeps its number of tokens.
-    if (note.what === "view") this.snapshot += 1;
+    if (note.what === "view") this.#views += 1;
     // Frequent merges that changed nothing would push out the interesting lines.
     if (note.what === "merged" && !note.changed) return;
     this.trace = [{ number: ++this.#traced, atMs: Date.now(), note }, ...this.trace].slice(0, TRACE_MAX);

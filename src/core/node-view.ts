@@ -73,6 +73,11 @@ export interface NodeView {
   readonly sizes: Readonly<Record<string, number>>;
 }
 
+type Detail = "transfers" | "waitsFor" | "sizes";
+
+/** The view without the parts that take a walk over all partitions. A store reads this for each status and many calls. */
+export type NodeStatus = Omit<NodeView, Detail>;
+
 /** How fresh a light client's view of the members is. The counters start when the client is opened. */
 export interface LightState {
   /** The time since a member last confirmed or updated the view; undefined without a view. */
@@ -85,8 +90,7 @@ export interface LightState {
   readonly toldStale: number;
 }
 
-export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGuests: boolean): NodeView {
-  const { keys, loads, stores } = parts.replica.sizes;
+export function statusOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGuests: boolean): NodeStatus {
   return {
     id,
     phase,
@@ -101,10 +105,8 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
     patience: parts.detector.patience,
     hints: parts.hints.targets().map((target) => ({ target, count: parts.hints.count(target) })),
     hintsOwed: parts.hints.size,
-    transfers: parts.transfer.progress,
     owed: parts.transfer.owed().length,
     unopened: parts.membership.unopened.size,
-    waitsFor: phase === "joining" ? waitsFor(parts) : [],
     departure: parts.departure.progress,
     forgettingBlockedBy: parts.generations?.blockedBy ?? [],
     reaping: parts.reaping?.view ?? { tombstones: 0, longClocks: 0, blockedBy: [] },
@@ -114,6 +116,14 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
     background: parts.admission.status,
     copies: { isWhole: parts.copies.isWhole, inStep: parts.witness.inStep },
     light: undefined,
+  };
+}
+
+export function detailsOf(phase: NodePhase, parts: NodeParts): Pick<NodeView, Detail> {
+  const { keys, loads, stores } = parts.replica.sizes;
+  return {
+    transfers: parts.transfer.progress,
+    waitsFor: phase === "joining" ? waitsFor(parts) : [],
     sizes: {
       keys,
       loads,

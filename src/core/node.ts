@@ -30,7 +30,7 @@ import { isGone, isKeeper, memberOf, type View } from "./dynamo/membership/membe
 import { restartChange } from "./dynamo/membership/server-starts.ts";
 import { viewReplyTo } from "./dynamo/membership/view-server.ts";
 import { type NodeOptions, NodeParts } from "./node-parts.ts";
-import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
+import { type NodeStatus, type NodeView, detailsOf, memoryOf, statusOf } from "./node-view.ts";
 import { sendAbsentMembers } from "./extensions/overlay/absent-members.ts";
 import { NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
 import type { DiskOwner } from "./dynamo/protocol/disk-owner.ts";
@@ -50,7 +50,7 @@ import type { StatisticsCollector } from "./dynamo/statistics/cluster-statistics
 import type { Reaping } from "./extensions/tombstones/reaping.ts";
 
 export type { NodeOptions } from "./node-parts.ts";
-export type { LightState, NodeView } from "./node-view.ts";
+export type { LightState, NodeStatus, NodeView } from "./node-view.ts";
 
 const REQUESTS_FROM = 2 ** 32;
 /** The periodic timers that may fire late while the node is idle; see `IdlePace.sleepsUntil`. */
@@ -252,10 +252,14 @@ export class MemberNode {
   }
 
   /** Without `listsGuests`, `peers` omits the guests, of which a server has thousands. */
-  inspect(listsGuests = true): NodeView {
-    const view = viewOf(this.#id, this.#phase, this.#parts, listsGuests);
+  status(listsGuests = false): NodeStatus {
     const tables = this.tables?.group?.view;
-    return { ...view, ...(tables && { tables }), sizes: { ...view.sizes, timers: this.#timers.size } };
+    return { ...statusOf(this.#id, this.#phase, this.#parts, listsGuests), ...(tables && { tables }) };
+  }
+
+  inspect(listsGuests = true): NodeView {
+    const details = detailsOf(this.#phase, this.#parts);
+    return { ...this.status(listsGuests), ...details, sizes: { ...details.sizes, timers: this.#timers.size } };
   }
 
   /** The node's complete state as plain data. Two results are equal if and only if the states are equal. */

@@ -21,6 +21,7 @@
   const TEETH = 28;
 
   const { em, centre, radius, places } = $derived(layout);
+  const arcs = $derived(arcsOf(firsts));
   // A server stands first, wherever its partitions are.
   const shareAt = $derived(
     enlarged(
@@ -36,11 +37,15 @@
 </script>
 
 <g transform="translate({centre.x - SIZE / 2} {centre.y - SIZE / 2})">
-  {#each arcsOf(firsts) as { owner, from, to } (from)}
+  <!-- One path for each owner, because the ring has hundreds of arcs, and most of them move when a tab joins. -->
+  {#each new Set(firsts) as owner (owner)}
     {const half = $derived((owner === marked ? MARKED_BAND : BAND) * em)}
     <path
       class={["arc", { marked: owner === marked }]}
-      d={sector(shareAt(from), shareAt(to), radius - half, radius + half)}
+      d={arcs
+        .filter((arc) => arc.owner === owner)
+        .map(({ from, to }) => sector(shareAt(from), shareAt(to), radius - half, radius + half))
+        .join("")}
       style:--colour={colourOf(owner)}
     />
   {/each}

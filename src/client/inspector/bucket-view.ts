@@ -138,7 +138,7 @@ export function bucketView(store: Store, values: ValueReader, closed: AbortSigna
 function placeOf(store: Store, key: Key): Record<string, string> {
   const list = store.preferenceList(key);
   const role = list.find(({ node }) => node === store.status.node)?.role ?? "fallback";
-  const isCopy = role === "fallback" && internalsOf(store)[0].driver().inspect()?.copies?.isWhole === true;
+  const isCopy = role === "fallback" && internalsOf(store)[0].driver().status()?.copies?.isWhole === true;
   return {
     Owners: list.flatMap((entry) => (entry.role === "owner" ? shortId(entry.node) : [])).join(", "),
     "This node": isCopy ? "fallback, with an extra copy" : role,

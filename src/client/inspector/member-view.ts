@@ -23,7 +23,7 @@ export function memberView(store: Store, closed: AbortSignal): View {
     const { members, reachable, dormant, parameters } = store.status;
     const quorums = parameters ? ` N = ${parameters.n}, R = ${parameters.r}, W = ${parameters.w}.` : "";
     const counts = `Members with data: ${members}, of which ${reachable} reachable. Dormant: ${dormant}.`;
-    setText(summary, counts + quorums + (internalsOf(store)[0].driver().inspect()?.copies?.isWhole ? WHOLE : ""));
+    setText(summary, counts + quorums + (internalsOf(store)[0].driver().status()?.copies?.isWhole ? WHOLE : ""));
     list.reload();
   };
   const limits = hint("Light clients are not listed. A member also lists the guests that are connected to it.");

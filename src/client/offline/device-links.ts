@@ -171,7 +171,7 @@ export class DeviceLinks {
       seedNode &&
       this.#host
         .driver()
-        .inspect()
+        .status()
         ?.peers.find(({ node }) => node === seedNode);
     if (seed !== undefined && seed.reachability !== "up") return undefined;
     return (transport.running ?? transport.present ?? []).filter((node) => {

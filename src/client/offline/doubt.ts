@@ -243,7 +243,7 @@ export class Doubt {
   }
 
   #reached(mayBeOnline: (node: NodeId) => boolean): DoubtFacts["reached"] {
-    const { peers = [], copies } = this.#host.driver().inspect() ?? {};
+    const { peers = [], copies } = this.#host.driver().status() ?? {};
     const inStep = new Set(copies?.inStep);
     // A suspect member is linked, and usually only busy, unless it has left the signaling server.
     const up = peers.filter(

@@ -7,7 +7,7 @@ import { testCluster } from "../../testing.ts";
 const RELOADS = 12;
 
 async function clockOf(store: Store, key: string) {
-  return decodeContext(key as Key, (await store.get(key)).context!).clock;
+  return decodeContext(key as Key, (await store.get(key)).context).clock;
 }
 
 async function clusterWith(role: "alone" | "member" | "light client" | "guest") {

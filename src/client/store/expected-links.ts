@@ -4,7 +4,7 @@
  * such a member "down", but nothing is wrong with it. Only the status uses this distinction.
  */
 
-import type { NodeView } from "../../core/node.ts";
+import type { NodeStatus } from "../../core/node.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { StoreParts } from "./parts.ts";
 
@@ -23,7 +23,7 @@ export class ExpectedLinks {
   }
 
   /** The members that this node has never heard, has known only briefly, and that the signaling server lists. */
-  members(node: NodeView | undefined, { clock, transport }: StoreParts): ReadonlySet<NodeId> {
+  members(node: NodeStatus | undefined, { clock, transport }: StoreParts): ReadonlySet<NodeId> {
     const now = clock.now();
     const heard = new Set(node?.peers.flatMap((peer) => (peer.heardMsAgo === undefined ? [] : peer.node)));
     const unheard = node?.view?.members.filter((member) => member.node !== node.id && !heard.has(member.node)) ?? [];

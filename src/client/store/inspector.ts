@@ -26,7 +26,7 @@ export function inspectorOf(driver: Driver): StoreInspector {
     async recordsOf(given) {
       const key = parseKey(given);
       const found = await driver.recordsOf(key);
-      const { id, view } = (found.record && driver.inspect()) ?? {};
+      const { id, view } = (found.record && driver.status()) ?? {};
       return view && ringOf(view).listOf(key).fallbacks.includes(id!) ? { ...found, isCopy: true } : found;
     },
   };

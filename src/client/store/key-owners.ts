@@ -1,14 +1,15 @@
 /** `store.preferenceList` and `store.ring`: which nodes own a key or a partition, in this node's view. */
 
 import type { PreferenceEntry, Store } from "../api.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { holds, memberOf } from "../../core/dynamo/membership/membership.ts";
 import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { partitionOf, positionOf } from "../../core/dynamo/ring/address.ts";
 import type { StoreHost } from "./parts.ts";
 
 export function preferenceListOf(host: StoreHost, key: Key): readonly PreferenceEntry[] {
-  const node = host.driver().inspect();
-  const ring = host.ringOf(node?.view);
+  const node = host.driver().status();
+  const ring = node?.view && ringOf(node.view);
   if (node === undefined || ring === undefined) return [];
   const list = ring.preferenceList(partitionOf(positionOf(key), ring.view.claims.length));
   const up = new Set(node.peers.filter((peer) => peer.reachability === "up").map((peer) => peer.node)).add(node.id);
@@ -22,7 +23,7 @@ export function preferenceListOf(host: StoreHost, key: Key): readonly Preference
 
 export function ringOwnersOf(host: StoreHost): ReturnType<Store["ring"]> {
   const { view } = host.driver();
-  const ring = host.ringOf(view);
+  const ring = view && ringOf(view);
   return {
     owners: view?.claims.flatMap((_, partition) => ring?.placement.walk(partition, 1) ?? []) ?? [],
     holds: (node, partition) => {

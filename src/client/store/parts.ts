@@ -3,10 +3,8 @@
 import type { GuestStatus, Invite, Merge, Store, StoreStatus } from "../api.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { GuestStanding } from "../../core/extensions/access/guest-protocol.ts";
-import type { View } from "../../core/dynamo/membership/membership.ts";
 import { type Config, LIGHT_LINKS_MAX, defaultConfig, storeDefaults } from "../../core/dynamo/protocol/config.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { Ring } from "../../core/dynamo/ring/ring.ts";
 import type { VoteCount } from "../../core/tables/table-request.ts";
 import type { CutKeeper } from "../../host/driver/cut-keeper.ts";
 import type { DeviceDisk } from "../../host/driver/device-disk.ts";
@@ -228,7 +226,6 @@ export interface StoreHost {
   };
   /** Replicas of each key. */
   readonly n: () => number;
-  readonly ringOf: (view: View | undefined) => Ring | undefined;
   /** Whether a member has rejected this node because its cluster parameters differ. */
   readonly parametersDiffer: () => boolean;
   /** Whether this node is outdated, or its server speaks another protocol. */

@@ -15,8 +15,8 @@ import {
   isDormant,
   memberOf,
 } from "../../core/dynamo/membership/membership.ts";
-import type { NodeView } from "../../core/node.ts";
-import { Ring, ringOf, tokenCounts } from "../../core/dynamo/ring/ring.ts";
+import type { NodeStatus } from "../../core/node.ts";
+import { ringOf, tokenCounts } from "../../core/dynamo/ring/ring.ts";
 import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { jumpMessage } from "../../host/driver/clock-messages.ts";
 import type { Contact } from "../offline/departure.ts";
@@ -79,7 +79,7 @@ function stateOf(view: View, member: Member, isUp: boolean): NodeInfo["state"] {
 }
 
 /** `wall` is the current wall-clock time. */
-export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link"], wall: Millis): NodeInfo[] {
+export function nodesOf(node: NodeStatus, linkOf: (peer: NodeId) => NodeInfo["link"], wall: Millis): NodeInfo[] {
   const { view } = node;
   if (view === undefined) return [];
   const tokens = tokenCounts(view);
@@ -152,7 +152,7 @@ const MAILBOX_MESSAGES: Readonly<Record<string, string>> = {
 };
 
 export function statusOf(
-  node: NodeView | undefined,
+  node: NodeStatus | undefined,
   parts: StoreParts,
   closure: Closure | undefined,
   refusal: Error | undefined,
@@ -309,7 +309,7 @@ function count(n: number, what: string): string {
   return `${n} ${what}${n === 1 ? "" : "s"}`;
 }
 
-function departureMessage({ partitions, hints }: NonNullable<NodeView["departure"]>, away: number): string {
+function departureMessage({ partitions, hints }: NonNullable<NodeStatus["departure"]>, away: number): string {
   if (partitions + hints === 0) return "Leaving: other nodes hold all of this node's data and are being notified.";
   const what = [partitions > 0 ? count(partitions, "partition") : "", hints > 0 ? count(hints, "hint") : ""].filter(
     (text) => text !== "",
@@ -324,8 +324,8 @@ const listsOfViews = new WeakMap<View, { readonly owned: number; readonly zones:
 function listsOf(view: View, node: NodeId): { readonly owned: number; readonly zones: number } {
   let lists = listsOfViews.get(view);
   if (lists === undefined) {
-    const ring = new Ring(view);
-    const owners = view.claims.map((_, partition) => ring.preferenceList(partition).owners);
+    const ring = ringOf(view);
+    const owners = view.claims.map((_, partition) => ring.ownersOf(partition));
     const zones = owners.map((nodes) => new Set(nodes.map((owner) => memberOf(view, owner)?.zone)).size);
     lists = { owned: owners.filter((nodes) => nodes.includes(node)).length, zones: Math.min(...zones) };
     listsOfViews.set(view, lists);

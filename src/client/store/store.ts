@@ -39,9 +39,7 @@ import { CANARY, TIMED_AND_STOPPABLE, EVENT, LIST_BUCKETS, SETTINGS, STOPPABLE, 
 import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, validateCanaryInterval, clientKey } from "./canary.ts";
 import type { RunningCanary } from "../../host/driver/running-canary.ts";
 import type { BucketEntry } from "../../core/dynamo/membership/buckets.ts";
-import type { NodeView } from "../../core/node.ts";
 import { type ClusterParameters, defaultParameters } from "../../core/dynamo/protocol/config.ts";
-import { Ring } from "../../core/dynamo/ring/ring.ts";
 import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "../../core/dynamo/statistics/statistics.ts";
 import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "../../host/driver/arguments.ts";
 import { Driver } from "../../host/driver/driver.ts";
@@ -101,7 +99,6 @@ export class TabringStore implements Store {
   #refusals!: Refusals;
   #statusQueued = false;
   readonly #expectedLinks = new ExpectedLinks(() => this.#queueStatus());
-  #ring: Ring | undefined;
   #canary: RunningCanary | undefined;
   #departure: StoreEvents["departed"] | undefined;
   #detachCut: (() => void) | undefined;
@@ -119,7 +116,6 @@ export class TabringStore implements Store {
     doubt: () => this.#buckets.device.contact.doubt,
     mailbox: () => this.#mailbox,
     n: () => this.#n(),
-    ringOf: (view) => this.#ringOf(view),
     parametersDiffer: () => this.#refusals.otherParameters !== undefined,
     meetsOtherProtocol: () => this.#isSuperseded || this.#parts.transport.serverRefusal instanceof ProtocolVersionError,
     isCut: () => this.faults.on.includes("cut"),
@@ -294,7 +290,7 @@ export class TabringStore implements Store {
   resign = (): Promise<void> => (this.status.tables ? this.#tables.call("resign") : Promise.resolve());
 
   nodes(): readonly NodeInfo[] {
-    const node = this.#driver.inspect();
+    const node = this.#driver.status();
     return node === undefined ? [] : nodesOf(node, (peer) => this.#driver.linkOf(peer), this.#host.wall());
   }
 
@@ -404,7 +400,7 @@ export class TabringStore implements Store {
 
   get status(): StoreStatus {
     const closure = this.#closing === undefined ? undefined : this.#closure;
-    const node = this.#driver.inspect();
+    const node = this.#driver.status();
     const status = statusOf(
       node,
       this.#parts,
@@ -687,12 +683,6 @@ export class TabringStore implements Store {
         `This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}. ` +
           "Nothing was sent. Open the store again.",
       );
-  }
-
-  #ringOf(view: NodeView["view"]): Ring | undefined {
-    if (view === undefined) return undefined;
-    if (this.#ring?.view !== view) this.#ring = new Ring(view);
-    return this.#ring;
   }
 
   #queueStatus(): void {

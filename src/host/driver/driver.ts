@@ -44,7 +44,7 @@ import type { PartitionReader } from "../../core/extensions/backup/partition-rea
 import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import type * as KeeperCode from "../../core/keeper-parts.ts";
 import type { LightClient } from "../../core/light-client.ts";
-import type { MemberNode, NodeView } from "../../core/node.ts";
+import type { MemberNode, NodeStatus, NodeView } from "../../core/node.ts";
 import type { StatisticsCollector } from "../../core/dynamo/statistics/cluster-statistics.ts";
 import { CLIENT_MESSAGES, clientCodec, isForMembers } from "../wire/client-codec.ts";
 import { type Codec, type MessageTable, codecOf } from "../wire/message-encoding.ts";
@@ -225,7 +225,7 @@ export class Driver {
     this.memberCode = options.light === true ? undefined : options.memberCode;
     this.silence = new SilenceClock(options.clock);
     this.#input = options.input ?? new FreezableInput();
-    this.#servers = new ServerLinks(options.transport, options.clock, () => this.inspect());
+    this.#servers = new ServerLinks(options.transport, options.clock, () => this.status());
     this.#input.open((event) => this.#take(event));
   }
 
@@ -491,6 +491,11 @@ export class Driver {
     return this.#member?.inspect(listsGuests) ?? this.#client?.inspect(this.#options.transport.servers?.indirect);
   }
 
+  /** Like `inspect`, without the costly details. */
+  status(): NodeStatus | undefined {
+    return this.#member?.status() ?? this.#client?.inspect(this.#options.transport.servers?.indirect);
+  }
+
   /** The node's view of the cluster. Cheap, unlike `inspect`. */
   get view(): View | undefined {
     return this.#node?.view;
@@ -692,7 +697,7 @@ export class Driver {
     const read = ({ result }: AnswerOf<"reply">): Result | Error => {
       if (result.outcome !== "failed") return result as Result;
       if (result.failure.code === "overloaded") return this.#overloaded();
-      const node = { id: this.#options.id, view: this.view, inspect: () => this.inspect() };
+      const node = { id: this.#options.id, view: this.view, status: () => this.status() };
       const error = requestError(what, timeoutMs, result, { ...node, denialError: this.#denialError });
       return personIn(node.id) === undefined ? error : forGuest(error, this.isLinked);
     };
@@ -706,7 +711,7 @@ export class Driver {
 
   /** Whether any peer is believed to be up. */
   get isLinked(): boolean {
-    return this.inspect()?.peers.some(({ reachability }) => reachability === "up") === true;
+    return this.status()?.peers.some(({ reachability }) => reachability === "up") === true;
   }
 
   /** All rejections in one turn share one error object, because capturing a stack trace is their main cost. */

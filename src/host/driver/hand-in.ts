@@ -25,7 +25,7 @@ import type { Note } from "../../core/dynamo/protocol/note.ts";
 import { leafOf, partitionOfLeaf } from "../../core/dynamo/repair/merkle-forest.ts";
 import { type AddressRange, keyOfRecord, parseHintAddress, partitionRange } from "../../core/dynamo/ring/address.ts";
 import type { KeyedRecord } from "../../core/extensions/follow/followed.ts";
-import type { NodeView } from "../../core/node.ts";
+import type { NodeStatus } from "../../core/node.ts";
 import { PAGE, entriesOf, setOf } from "./disk-scan.ts";
 import { LeafJournal } from "./leaf-journal.ts";
 import type { Clock, Storage } from "./ports.ts";
@@ -54,7 +54,7 @@ export interface HandInHost {
     readonly started: Promise<void>;
     readonly wantsTables: boolean;
     readonly tables: object | undefined;
-    inspect(): NodeView | undefined;
+    status(): NodeStatus | undefined;
     keepCopies(records: KeyedRecord[], view?: View): Promise<boolean>;
     setMerged(peers: readonly NodeId[]): void;
   };
@@ -199,7 +199,7 @@ export class HandIn {
       this.#onMerged(tab, listedAt);
     }
     this.#goOnAlone(isFirst);
-    const up = driver.inspect()!.peers.flatMap(({ node, reachability }) => (reachability === "up" ? node : []));
+    const up = driver.status()!.peers.flatMap(({ node, reachability }) => (reachability === "up" ? node : []));
     return (
       !isAllowed || (this.#lacking.size === 0 && this.#others.every(({ node }) => this.has(node) || up.includes(node)))
     );
@@ -244,7 +244,7 @@ export class HandIn {
       const own = new Map(ours.map(({ leaf, digest }) => [leaf, digest]));
       const leaves = new Set(theirs.flatMap(({ leaf, digest }) => (own.get(leaf) === digest ? [] : leaf)));
       // Beyond the budget, this node would only pass the rest on to owners that are known to have it.
-      const isShare = this.#heard.has(tab.node) && driver.inspect()!.copies?.isWhole !== true;
+      const isShare = this.#heard.has(tab.node) && driver.status()!.copies?.isWhole !== true;
       const self = memberOf(driver.view!, node)!;
       const wanted = (address: string) => (leaves.has(leafOf(address, partitions)) ? keyOfRecord(address) : undefined);
       const records: KeyedRecord[] = [];

@@ -19,7 +19,7 @@ import type { Dot } from "../../core/dynamo/replica/dvvset.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { RequestFailure, RequestReport, NoRoom } from "../../core/dynamo/protocol/message.ts";
 import type { View } from "../../core/dynamo/membership/membership.ts";
-import type { NodeView } from "../../core/node.ts";
+import type { NodeStatus } from "../../core/node.ts";
 import type { ForwardedRequest } from "../../core/dynamo/requests/forwarded-request.ts";
 import { getQuorum, putQuorum, unansweredReport } from "../../core/dynamo/requests/request-quorum.ts";
 
@@ -43,7 +43,7 @@ type Failed = Extract<AnswerOf<"reply">["result"], { outcome: "failed" }>;
 export interface AskedNode {
   readonly id: NodeId;
   readonly view: View | undefined;
-  inspect(): NodeView | undefined;
+  status(): NodeStatus | undefined;
   /** Only a guest has the code that explains a denial. */
   readonly denialError?:
     | ((what: ForwardedRequest, denial: Extract<RequestFailure, { code: "denied" }>) => AccessError)
@@ -91,7 +91,7 @@ export function requestError(
     }
     case "not-ready":
       if (view === undefined) return new NotReadyError(NOT_JOINED);
-      return new NotReadyError(node.inspect()?.phase === "starting" ? STARTING : MOVING);
+      return new NotReadyError(node.status()?.phase === "starting" ? STARTING : MOVING);
     case "overloaded":
       return new OverloadedError();
     case "operation-reused":
@@ -123,7 +123,7 @@ function quorumError(
   const { coordinator, needed, answered, silent, refused, counted, hintedFor, ownersNeeded, elapsedMs } = report;
   const { replicas } =
     what.kind === "get" ? getQuorum(view, what.key, what.r, what.pr) : putQuorum(view, what.key, what.write);
-  const up = new Set(node.inspect()?.peers.flatMap((peer) => (peer.reachability === "up" ? [peer.node] : [])));
+  const up = new Set(node.status()?.peers.flatMap((peer) => (peer.reachability === "up" ? [peer.node] : [])));
   // A coordinator that did not reply is not unreachable: only its own disk had not responded yet.
   const others = silent.filter((each) => each !== coordinator && !refused.includes(each));
   const away = others.filter((each) => !up.has(each) && each !== node.id);

@@ -5,7 +5,7 @@
  */
 
 import { isServer, stays } from "../../core/dynamo/membership/membership.ts";
-import type { NodeView } from "../../core/node-view.ts";
+import type { NodeStatus } from "../../core/node-view.ts";
 import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Clock, Transport } from "./ports.ts";
@@ -19,17 +19,17 @@ const KEEP_MS = 3_000;
 export class ServerLinks {
   readonly #transport: Transport;
   readonly #clock: Clock;
-  readonly #inspect: () => NodeView | undefined;
+  readonly #status: () => NodeStatus | undefined;
   #calls = 0;
   #needsAll = false;
   #neededAt = 0;
   #isClosed = false;
   #cancel = (): void => {};
 
-  constructor(transport: Transport, clock: Clock, inspect: () => NodeView | undefined) {
+  constructor(transport: Transport, clock: Clock, status: () => NodeStatus | undefined) {
     this.#transport = transport;
     this.#clock = clock;
-    this.#inspect = inspect;
+    this.#status = status;
   }
 
   onNote({ what }: Note): void {
@@ -69,7 +69,7 @@ export class ServerLinks {
 
   #update(): void {
     if (this.#transport.servers === undefined) return;
-    const members = this.#inspect()?.view?.members.filter((member) => isServer(member) && stays(member)) ?? [];
+    const members = this.#status()?.view?.members.filter((member) => isServer(member) && stays(member)) ?? [];
     const state = { members: members.map(({ node }) => node), up: this.#up(), needsAll: this.#needsAll };
     this.#transport.servers.update(state);
   }
@@ -87,7 +87,7 @@ export class ServerLinks {
   }
 
   #up(): NodeId[] {
-    return (this.#inspect()?.peers ?? [])
+    return (this.#status()?.peers ?? [])
       .filter((peer) => peer.linked && peer.reachability === "up")
       .map(({ node }) => node);
   }

@@ -28,9 +28,9 @@ function lane(historyBytes = HISTORY_BYTES) {
   return Object.assign(carry, { sender });
 }
 
-test("any edits of interleaved values arrive unchanged, although the history evicts some", () => {
+test("any edits of interleaved values arrive unchanged, although the history evicts some", async () => {
   const edit = fc.tuple(fc.nat(9), fc.double({ min: 0, max: 1, noNaN: true }), fc.nat(3_000), fc.string());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { minLength: 20, maxLength: 40 }), (edits) => {
       const values = Array.from({ length: 10 }, (_, i) => (i < 2 ? "ab".repeat(6_000) : textOf(i, 8_000 + 2_000 * i)));
       const carry = lane();

@@ -10,6 +10,7 @@
  */
 
 import type { ArchiveVerdict, ExportOptions, Store } from "../../api.ts";
+import { ringOf } from "../../../core/dynamo/ring/ring.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { IncompleteGatheringError, NotReadyError, OverloadedError } from "../../../base/errors.ts";
 import { isInBucket, spellingsOf } from "../../../base/spellings.ts";
@@ -78,7 +79,7 @@ export async function* exportArchive(
   const dormant = () => (contact.view ? dormantMembers(contact.view).map((member) => member.node) : []);
   // A record of any age is safe only where tombstones are permanent.
   const keepsTombstones = contact.reapAfterMs === Infinity && horizonOf(view) === undefined;
-  const ring = host.ringOf(view);
+  const ring = view && ringOf(view);
   const partitionOf = (key: Key) =>
     key.startsWith(sharedPrefix) && isWanted({ key }) ? (ring?.partitionOf(key) ?? 0) : undefined;
   const onDevice = new DeviceRecords(id, partitionOf);

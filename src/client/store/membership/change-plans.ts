@@ -1,6 +1,7 @@
 /** Previews of membership changes (`plan`). This lazy chunk is loaded at the first call. */
 
 import type { MembershipPlan, OperatorChange } from "../../api.ts";
+import { ringOf } from "../../../core/dynamo/ring/ring.ts";
 import { type LoadPlan, planForLoad } from "../../../core/dynamo/load/load-plan.ts";
 import { type ChangeRefusal, changeRefusal } from "../../../core/dynamo/membership/membership-change.ts";
 import { type Plan, type PlannedChange, planOf } from "../../../core/dynamo/membership/membership-plan.ts";
@@ -20,8 +21,8 @@ export async function planChange(host: StoreHost, change: OperatorChange, timeou
   const plan = planOf(view, plannedChange(change, self), host.random());
   const partitions = [...new Set(plan.moves.map((move) => move.partition))];
   const sizes = await host.driver().sizes(partitions, timeoutMs);
-  const ring = host.ringOf(host.driver().view);
-  const peers = host.driver().inspect()?.peers ?? [];
+  const ring = view && ringOf(view);
+  const peers = host.driver().status()?.peers ?? [];
   const up = new Set(peers.flatMap((peer) => (peer.reachability === "up" ? [peer.node] : [])));
   const refusal =
     change.kind === "join" || ring === undefined
@@ -33,9 +34,9 @@ export async function planChange(host: StoreHost, change: OperatorChange, timeou
 async function movePlan(host: StoreHost, partitions: number, timeoutMs: Millis): Promise<MembershipPlan> {
   const sizes = await host.driver().sizes([...Array(partitions).keys()], timeoutMs);
   const { view } = host.driver();
-  const ring = host.ringOf(view);
+  const ring = view && ringOf(view);
   if (view === undefined || ring === undefined) throw new MembershipChangeError({ code: "not-ready" });
-  const { swaps, load } = swapsFor(view, sizes, new Set(host.driver().inspect()?.slowByMost));
+  const { swaps, load } = swapsFor(view, sizes, new Set(host.driver().status()?.slowByMost));
   const plan = planOf(view, { kind: "move", swaps }, host.random());
   const change = { kind: "move", swaps, planned: plan.planned } as const;
   const refusal = changeRefusal(ring, host.parts().node, change, () => true);

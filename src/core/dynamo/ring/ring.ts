@@ -34,6 +34,8 @@ export interface PreferenceList {
   readonly fallbacks: readonly NodeId[];
 }
 
+const rings = new WeakMap<View, Ring>();
+
 export class Ring {
   readonly view: View;
   readonly digest: RingDigest;
@@ -59,6 +61,7 @@ export class Ring {
     const taken = same ? this.#reusableLists(before) : undefined;
     this.#lists = taken ?? new Array<undefined>(view.claims.length);
     this.#owners = taken === undefined ? new Array<undefined>(view.claims.length) : before!.#owners;
+    rings.set(view, this);
   }
 
   partitionOf(key: Key): Partition {
@@ -165,13 +168,9 @@ export function isSharded(view: View): boolean {
   return keepersOf(view).length > view.parameters.n;
 }
 
-const rings = new WeakMap<View, Ring>();
-
-/** The ring of a view, for observers that have only the view. Cached per view. */
+/** The ring of a view, for observers that have only the view. It is usually the one that the node has built. */
 export function ringOf(view: View): Ring {
-  let ring = rings.get(view);
-  if (ring === undefined) rings.set(view, (ring = new Ring(view)));
-  return ring;
+  return rings.get(view) ?? new Ring(view);
 }
 
 const memberDigests = new WeakMap<Member, number>();
