@@ -21,14 +21,18 @@
   const TEETH = 28;
 
   const { em, centre, radius, places } = $derived(layout);
-  const arcs = $derived(arcsOf(firsts));
-  // A server stands first, wherever its partitions are.
-  const shareAt = $derived(
-    enlarged(
-      firsts,
-      nodes.slice(0, members).map(({ id, shape }) => (shape === "server" ? "" : id)),
-    ),
+  // Strings, so that the arcs are not drawn again whenever a node's tags change. A server stands first, wherever its
+  // partitions are.
+  const owners = $derived(firsts.join());
+  const order = $derived(
+    nodes
+      .slice(0, members)
+      .map(({ id, shape }) => (shape === "server" ? "-" : id))
+      .join(),
   );
+  const listOf = (joined: string): string[] => (joined === "" ? [] : joined.split(","));
+  const arcs = $derived(arcsOf(listOf(owners)));
+  const shareAt = $derived(enlarged(listOf(owners), listOf(order)));
   const end = $derived(slotsOf(members)[nodes.findLastIndex(({ rank }) => rank?.role === "owner")]);
   const pin = $derived(pointAt(0, radius));
   const zigzag = $derived(
@@ -38,7 +42,7 @@
 
 <g transform="translate({centre.x - SIZE / 2} {centre.y - SIZE / 2})">
   <!-- One path for each owner, because the ring has hundreds of arcs, and most of them move when a tab joins. -->
-  {#each new Set(firsts) as owner (owner)}
+  {#each new Set(listOf(owners)) as owner (owner)}
     {const half = $derived((owner === marked ? MARKED_BAND : BAND) * em)}
     <path
       class={["arc", { marked: owner === marked }]}
