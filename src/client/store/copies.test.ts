@@ -47,30 +47,62 @@ test("every member of six has every write at once, but only its three owners ack
   expect(disks.flatMap(({ isCopy }, i) => (isCopy ? [] : nodeId(i + 1)))).toEqual(report.answered.toSorted());
 });
 
-test("in a ring of eight, an import reaches the copies by a round, and not record by record", async () => {
+test("in a ring of eight, most of a large import reaches the copies by a round, and not record by record", async () => {
   const { cluster, at, write, stored } = await ring(8);
   const keys = numbers(600).map((n) => `k${n}`);
+  const value = "a".repeat(8_000);
   let news = 0;
   at(8).inspector.observe({
     stepped: (event) => void (news += Number(event.kind === "message-received" && event.message.kind === "copy-news")),
     stored() {},
   });
-  await write(1, keys, "a");
+  await write(1, keys, value);
   await cluster.clock.pass(5_000);
-  expect(await stored(8, keys)).toEqual(keys.map(() => "a"));
+  expect(await stored(8, keys)).toEqual(keys.map(() => value));
   // The member holds three eighths of the keys, and would otherwise get news of the other 375.
   expect(news).toBeLessThan(250);
+});
+
+test("under a load that is spread over a large ring, copies arrive in batches and need no fetching", async () => {
+  const { cluster, at, run, stored } = await ring(8);
+  await cluster.clock.pass(5_000);
+  const keys = numbers(600).map((n) => `k${n}`);
+  const arrivals: number[] = [];
+  let fetches = 0;
+  at(8).inspector.observe({
+    stepped(event) {
+      if (event.kind !== "message-received") return;
+      if (event.message.kind === "copy-news" && event.message.set !== undefined) arrivals.push(event.at);
+      fetches += Number(event.message.kind === "archive-page");
+    },
+    stored() {},
+  });
+  const writes: Promise<unknown>[] = [];
+  for (const [i, key] of keys.entries()) {
+    writes.push(
+      at(1 + (i % 7))
+        .bucket("cards")
+        .put(key, "a"),
+    );
+    await cluster.clock.pass(4);
+  }
+  await run(Promise.all(writes));
+  await cluster.clock.pass(5_000);
+  expect(await stored(8, keys)).toEqual(keys.map(() => "a"));
+  expect(new Set(arrivals).size).toBeLessThan(arrivals.length / 3);
+  expect(fetches).toBe(0);
 });
 
 test.each(["close", "fall silent"])("a member that lacks an import says so if the others %s at once", async (how) => {
   const { cluster, at, run, write, close } = await ring(8);
   await cluster.clock.pass(5_000);
-  await write(1, KEYS, "a");
+  const keys = numbers(600).map((n) => `k${n}`);
+  await write(1, keys, "a");
   if (how === "fall silent") for (const n of numbers(7)) cluster.hub.cut(nodeId(n), nodeId(8));
   await close(...numbers(7));
   await cluster.clock.pass(90_000);
   const cards = await run(at(8).bucket("cards").list());
-  expect([cards.length < KEYS.length, cards.complete]).toEqual([true, false]);
+  expect([cards.length < keys.length, cards.complete]).toEqual([true, false]);
 });
 
 test("two members that meet alone become equal, with deletes and large values, before anybody is dormant", async () => {

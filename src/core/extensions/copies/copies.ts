@@ -3,7 +3,7 @@
  * partitions they hold. Quorums, hints and anti-entropy do not know of copies, and go by the preference list alone.
  *
  * A write's coordinator sends the record to the whole members that get it in no other way, and awaits no reply. A busy
- * one only says that there is news, because those messages would outnumber the quorum's. What a member has missed is
+ * one sends them in batches, because those messages would outnumber the quorum's. What a member has missed is
  * found by a **round**, in which it compares the roots of all its Merkle trees with a peer's, and fetches the
  * partitions that differ (`copy-pull.ts`). A round only fetches, so it makes the peer run one too. States of a peer:
  *
@@ -13,9 +13,10 @@
  *   pulling    records are being fetched
  *
  * A round is due when a link comes up, and once this node's records have changed, so an idle cluster sends nothing.
- * Limits: one entry for each reachable member.
+ * Limits: one entry for each reachable member, and BATCH_MAX.
  */
 
+import { TokenBucket } from "../../../base/token-bucket.ts";
 import { LARGE_BYTES, hasBacklog, isSlowLink, silentMs } from "../../dynamo/load/silence.ts";
 import { holds, memberOf, membersDigest } from "../../dynamo/membership/membership.ts";
 import type { Completion, Environment, Origin } from "../../dynamo/protocol/environment.ts";
@@ -38,8 +39,14 @@ const REPAIR_FIRST_MS: Millis = 2_500;
 const SLOW_REPAIR_FIRST_MS: Millis = 120_000;
 /** The delay after a round that has failed doubles up to this. */
 const AGAIN_MS_MAX: Millis = 30_000;
-/** With more requests in flight, a node in a large ring leaves its writes to the rounds, which fetch many at once. */
-const BUSY_REQUESTS = 16;
+/**
+ * A node in a ring of more than 2 N is busy while it stores more records than this. Its own requests are no measure,
+ * because a load that is spread over the ring leaves each node few of those.
+ */
+const CALM_STORES = { perSecond: 20, burst: 64 };
+/** A busy node sends its writes together, so that they share a frame and a transaction. Rounds fetch any excess. */
+const BATCH_MS: Millis = 500;
+const BATCH_MAX = { records: 128, bytes: 131_072 };
 
 interface Peer {
   state: "idle" | "comparing" | "differing" | "pulling";
@@ -77,8 +84,6 @@ export interface CopiesActions {
   isStarted(): boolean;
   /** Whether this node has all partitions that it owns. */
   isSettled(): boolean;
-  /** The number of gets and puts in flight at this node. */
-  requests(): number;
   /** This node has stopped keeping copies, so it must hand them to their owners and drop them. */
   released(): void;
   /** The same for one copy that has been stored since. */
@@ -99,6 +104,13 @@ export class Copies {
   readonly #given = new Map<RequestId, number>();
   #was = { isWhole: false, keepsCopies: false };
   #changedAt: Millis = -Infinity;
+  /** When the last pause in the changes ended. */
+  #changingSince: Millis = -Infinity;
+  readonly #stores = new TokenBucket(CALM_STORES.perSecond, CALM_STORES.burst, 0);
+  #busyUntil: Millis = -Infinity;
+  readonly #batch = new Map<Key, DvvSet>();
+  #batchAt: Millis = 0;
+  #batchBytes = 0;
   #wakeAt: Millis = Infinity;
 
   constructor(
@@ -118,12 +130,29 @@ export class Copies {
   }
 
   get size(): number {
-    return this.#peers.size + this.#given.size;
+    return this.#peers.size + this.#given.size + this.#batch.size;
   }
 
   get memory(): unknown {
     if (this.#env.config.copyBytesMax === 0) return undefined;
-    return [this.#peers, this.#given, this.#was, this.#changedAt, this.#wakeAt, this.budget.memory, this.pull.memory];
+    const times = [
+      this.#changedAt,
+      this.#changingSince,
+      this.#wakeAt,
+      this.#busyUntil,
+      this.#batchAt,
+      this.#stores.memory,
+    ];
+    return [
+      this.#peers,
+      this.#given,
+      this.#batch,
+      this.#batchBytes,
+      this.#was,
+      times,
+      this.budget.memory,
+      this.pull.memory,
+    ];
   }
 
   /** Like `CopyBudget.isWhole`, as of the last change of the ring or the budget. */
@@ -173,6 +202,7 @@ export class Copies {
     const { config, ring, self, now } = this.#env;
     if (config.copyBytesMax === 0 || ring === undefined || !this.#node.isStarted()) return;
     this.#reviewBudget();
+    this.#reviewBatch();
     if (!this.isWhole) return this.pull.stop();
     this.pull.review();
     const total = this.#total;
@@ -206,27 +236,52 @@ export class Copies {
   onChanged(key: Key, before: DvvSet | undefined, after: DvvSet | undefined): void {
     if (this.#env.config.copyBytesMax === 0) return;
     this.budget.onChanged(key, before, after);
-    this.#changedAt = this.#env.now;
+    const { now, ring } = this.#env;
+    if (now - this.#changedAt > QUIET_MS) this.#changingSince = now;
+    this.#changedAt = now;
+    // A member that closes without the latest writes is awaited, so a small ring always sends them at once.
+    const isLarge = ring !== undefined && this.#peers.size >= 2 * ring.view.parameters.n;
+    if (isLarge && !this.#stores.tryTake(1, now)) this.#busyUntil = now + QUIET_MS;
     if (this.isWhole && this.#peers.size > 0) this.wake(QUIET_MS);
   }
 
   /** This node has coordinated a write, whose record is on its way to the owners. */
   onMinted(key: Key, set: DvvSet): void {
     if (!this.isWhole) return;
-    const { counted, joining } = this.#env.listOf(key)!;
     if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
-    const others = [...this.#peers].filter(
+    // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
+    const bytes = recordBytes(set);
+    const isSmall = bytes <= LARGE_BYTES;
+    const isBusy = this.#env.now < this.#busyUntil;
+    if (isSmall && !isBusy) return this.#sendNews(key, set);
+    // The notice leaves at once, because a peer must not believe that it has all of this node's writes.
+    for (const [node, peer] of this.#copyHolders(key))
+      peer.isNotified ||= this.#env.send(node, { kind: "copy-news", key, set: undefined }, "foreground");
+    if (!isSmall || this.#batch.size >= BATCH_MAX.records || this.#batchBytes >= BATCH_MAX.bytes) return;
+    if (this.#batch.size === 0) this.#batchAt = this.#env.now + BATCH_MS;
+    this.#batchBytes += bytes;
+    this.#batch.set(key, set);
+    this.wake(this.#batchAt - this.#env.now);
+  }
+
+  #sendNews(key: Key, set: DvvSet): void {
+    for (const [node] of this.#copyHolders(key)) this.#env.send(node, { kind: "copy-news", key, set }, "foreground");
+  }
+
+  /** The whole members that get the key's writes in no other way. */
+  #copyHolders(key: Key): [NodeId, Peer][] {
+    const { counted, joining } = this.#env.listOf(key)!;
+    return [...this.#peers].filter(
       ([node, { budget }]) => budget === "whole" && !counted.includes(node) && !joining.includes(node),
     );
-    // A member that closes without the latest writes is awaited, so a small ring always sends them.
-    const isTooMany = others.length > counted.length && this.#node.requests() > BUSY_REQUESTS;
-    // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
-    const isSent = recordBytes(set) <= LARGE_BYTES && !isTooMany;
-    for (const [node, peer] of others) {
-      if (!isSent && peer.isNotified === true) continue;
-      const hasLeft = this.#env.send(node, { kind: "copy-news", key, set: isSent ? set : undefined }, "foreground");
-      if (!isSent) peer.isNotified = hasLeft;
-    }
+  }
+
+  #reviewBatch(): void {
+    if (this.#batch.size === 0) return;
+    if (this.#env.now < this.#batchAt) return this.wake(this.#batchAt - this.#env.now);
+    for (const [key, set] of this.#batch) this.#sendNews(key, set);
+    this.#batch.clear();
+    this.#batchBytes = 0;
   }
 
   onNews(from: NodeId, { key, set }: CopyNews): void {
@@ -320,8 +375,8 @@ export class Copies {
   /** When the next round with the peer is due; Infinity if nothing calls for one. */
   #dueAt(node: NodeId, peer: Peer, total: Digest): Millis {
     if (peer.isAhead || peer.isBehind) return peer.nextAt;
-    const afterPause = (changedAt: Millis) =>
-      Math.max(peer.nextAt, Math.min(changedAt + QUIET_MS, peer.askedAt + BUSY_MS_MAX));
+    const latestAt = Math.max(peer.askedAt, this.#changingSince) + BUSY_MS_MAX;
+    const afterPause = (changedAt: Millis) => Math.max(peer.nextAt, Math.min(changedAt + QUIET_MS, latestAt));
     if (peer.noticedAt !== undefined) return afterPause(Math.max(peer.noticedAt, this.#changedAt));
     // A member that is not whole neither sends its writes here, nor says when its records have changed.
     if (peer.budget !== "whole") return Math.max(peer.nextAt, peer.askedAt + this.#env.config.antiEntropyMs);
