@@ -101,6 +101,7 @@ describe("a start that fails prints one line and exits with code 1", () => {
       "tabring.lock",
       "tabring.lock.system",
       "tabring.log",
+      "tabring.options",
     ]);
     await addressOf(await start());
   });

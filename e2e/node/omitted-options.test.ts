@@ -1,11 +1,12 @@
 /** What a data folder holds survives a start that omits an option. */
 
+import { readFile, rm, truncate } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { world } from "../support/server-world.ts";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { saveSnapshot } from "../../src/server/storage/snapshot.ts";
 import { project } from "../../src/server/testing/vite-project.ts";
-import type { TabringServer } from "../../src/server/store-server.ts";
+import { type ServerOptions, type TabringServer, startServer } from "../../src/server/store-server.ts";
 import { bucketsIn } from "../../src/core/dynamo/replica/coverage-row.ts";
 import { hashOfNames } from "../../src/host/driver/earlier-coverage.ts";
 import { decodeRecord, encodeRecord } from "../../src/host/wire/record.ts";
@@ -59,6 +60,45 @@ test("the command keeps the data without --keep, until it gets --no-keep", async
   }
 });
 
+/** A folder and a snapshot of it, whose databases have both lost all rows. */
+async function withLostRows() {
+  const { at, start } = await project();
+  const server = await start("data", { capacity: 3, label: "Oslo", history: { prices: DAY } });
+  await saveSnapshot(at("data"), at("snapshot"));
+  await server.close();
+  for (const name of ["data", "snapshot"]) await truncate(at(name, "tabring.db"), 5_000);
+  const notices: string[] = [];
+  /** Founds the cluster anew, because no other member could tell the server its view. */
+  const salvage = async (name: string, options: ServerOptions = {}) => {
+    const invite = { ...server.invite, seeds: [], found: true };
+    const onNotice = (text: string) => notices.push(text);
+    const again = await startServer({ port: 0, dataFolder: at(name), salvage: true, invite, onNotice, ...options });
+    onTestFinished(() => again.close());
+    await again.store.ready();
+    return again;
+  };
+  return { at, salvage, notices };
+}
+
+test.each(["data", "snapshot"])("a salvage of the %s that has lost all rows keeps the options", async (name) => {
+  const server = await (await withLostRows()).salvage(name);
+  expect(own(server)).toMatchObject({ capacity: 3, label: "Oslo" });
+  await expect(server.store.previewRewind("prices", Date.now())).resolves.toMatchObject({ keys: 0 });
+});
+
+test("a salvage that cannot know whether to keep the data changes nothing, and asks for the options", async () => {
+  const { at, salvage, notices } = await withLostRows();
+  await rm(at("data", "tabring.options"), { force: true });
+  const before = await readFile(at("data", "tabring.db"));
+  await expect(salvage("data")).rejects.toMatchObject({
+    name: "StorageError",
+    message: expect.stringMatching(/Nothing was changed.*--keep or --no-keep.*--history/) as unknown,
+  });
+  expect(await readFile(at("data", "tabring.db"))).toEqual(before);
+  expect(own(await salvage("data", { keep: true })).capacity).toBe(1);
+  expect(notices.join()).toMatch(/lost the options.*--history and --label/);
+});
+
 /** A stopped server whose buckets "prices" and "notes" had the value 1 at `moment`, and have 2 now. */
 async function withHistory() {
   const made = await project();
@@ -105,6 +145,7 @@ test("a folder that does not record its `history` option, as in 0.6.0, keeps its
     "strict",
   );
   await storage.close();
+  await rm(at("data", "tabring.options"));
   const { store } = await start("data");
   await store.rewind("prices", moment);
   expect((await store.bucket("prices").get("a")).value).toBe(1);

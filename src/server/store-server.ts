@@ -28,7 +28,7 @@ import { assertNotServed } from "./storage/vite-projects.ts";
 import { NOTHING_STARTED } from "./option-kinds.ts";
 import { ACCESS_KEY } from "../host/driver/node-disk.ts";
 import { originOf } from "./storage/restored-folder.ts";
-import { storedOptions } from "./storage/stored-options.ts";
+import { checkLostOptions, storedOptions } from "./storage/stored-options.ts";
 import { recordAddress } from "./storage/address-file.ts";
 import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
 import { type Health, type ServerHealth, healthOf } from "./http/health.ts";
@@ -239,7 +239,10 @@ async function start(
   const closeRest = () => Promise.resolve(endpoint?.close()).then(() => server.close());
   const close = () => (closed ??= ((mailbox ?? sockets)?.close(), closeNode().finally(closeRest)));
   try {
-    const { storage, node, nodeKey, privateKey, cluster, secret, formerSecrets, servers } = await openDataFolder(own);
+    const { storage, node, nodeKey, privateKey, cluster, secret, formerSecrets, servers } = await openDataFolder({
+      ...own,
+      onLoss: (disk) => checkLostOptions(disk, own, notice),
+    });
     closeNode = () => storage.close();
     const { capacity, history, label, keepsSince, save: saveOptions } = await storedOptions(storage, node, own, notice);
     const reactions = await openReactions(storage, privateKey, own, notice);

@@ -53,6 +53,8 @@ export interface DataFolderOptions extends SecretOptions {
   readonly dataBytesMax?: number | undefined;
   readonly onNotice?: (text: string) => void;
   readonly onFailure?: ((error: StorageError) => void) | undefined;
+  /** Called with what is left of a database that has lost writes, before any file is changed. It may reject. */
+  readonly onLoss?: (disk: Readable) => Promise<void>;
 }
 
 export interface DataFolder {
@@ -254,6 +256,7 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
       throw new StorageError(`${join(folder, found.file)} ${found.fault}. Nothing was changed. ${SALVAGE_ADVICE}`);
   }
   if (!found.hasLost) return [];
+  await options.onLoss?.(disk);
   // The lost writes may include revocations.
   if (accessRow !== undefined) await holdGuests(folder);
   const writes = await writesAfterLoss(disk, found.hadTables || (await hasTables(disk)));

@@ -32,6 +32,7 @@ import { copyLog } from "./migrations/released-log/copy-log.ts";
 import { writeMarker } from "./migrations/released-log/marker.ts";
 import { isReleasedFolder } from "./migrations/released-log/migration.ts";
 import { STORES } from "./row-key.ts";
+import { copyOptions } from "./stored-options.ts";
 import { WatermarkFile, readWatermark } from "./watermark.ts";
 
 export interface Snapshot {
@@ -142,6 +143,7 @@ async function copy(source: Database, from: string, to: string, options: Snapsho
       await draft.commit([identityWrite(identity)]);
     });
     await writeIdentityFile(to, identity);
+    await copyOptions(source, to);
     // By this lock, a server that is started on the snapshot notices that the original is still running.
     const lock = await readLock(join(from, LOCK_FILE));
     if (lock !== undefined) await writePrivate(join(to, LOCK_FILE), Buffer.from(lock.text));
