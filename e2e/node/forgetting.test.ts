@@ -36,7 +36,7 @@ test("the command line shows the setting, and purges only while the cluster forg
   server = await start({ capacity: 1, forgetAfterMs: Infinity });
   expect(JSON.parse((await run("status", "--json")).output)).toMatchObject({ forgetAfterMs: null });
   const refused = await run("purge");
-  expect(refused.code).not.toBe(0);
+  expect(refused.code).toBe(1);
   expect(refused.errors).toContain("--forget-after");
 });
 
