@@ -848,8 +848,9 @@ export class MomentNotCoveredError extends TabringError {
   readonly at: number;
   /** The earliest wall-clock time that the history covers. Undefined if the bucket keeps no history. */
   readonly coveredFrom: number | undefined;
-  constructor(bucket: string, at: number, coveredFrom: number | undefined, why: string) {
-    super("moment-not-covered", `The bucket ${bucket} cannot be rewound to ${at}: ${why}. Nothing was changed.`);
+  /** `shownAt` is `at` as a date. The caller formats it, because this layer may not use `Date`. */
+  constructor(bucket: string, at: number, coveredFrom: number | undefined, why: string, shownAt = String(at)) {
+    super("moment-not-covered", `The bucket ${bucket} cannot be rewound to ${shownAt}: ${why}. Nothing was changed.`);
     this.at = at;
     this.coveredFrom = coveredFrom;
   }

@@ -111,6 +111,7 @@ test("a time that the history does not cover is rejected, and the error names th
   expect(refused).toBeInstanceOf(MomentNotCoveredError);
   const { coveredFrom } = refused as MomentNotCoveredError;
   expect(coveredFrom).toBeGreaterThan(first);
+  for (const moment of [first, coveredFrom!]) expect(String(refused)).toContain(new Date(moment).toISOString());
   expect(coveredFrom).toBeLessThanOrEqual(second);
   expect(await valuesOf(here, "carts/a")).toEqual(["third"]);
   await here.clock.during(store!.rewind("carts", coveredFrom!));
@@ -118,6 +119,7 @@ test("a time that the history does not cover is rejected, and the error names th
 
   await expect(here.clock.during(store!.rewind("books", second))).rejects.toThrow(/it keeps no history/);
   await expect(here.clock.during(store!.rewind("carts", here.clock.wall() + 1_000))).rejects.toThrow(/not in the past/);
+  await expect(here.clock.during(store!.rewind("carts", Number.MAX_SAFE_INTEGER))).rejects.toThrow(/not in the past/);
 });
 
 // Paper: E14.

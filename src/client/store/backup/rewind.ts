@@ -175,9 +175,9 @@ async function* partitionsOf(
     throw new NotReadyError("This node has not joined its cluster yet. Nothing was changed. Wait for `ready()`.");
   const { history = {}, light } = host.parts();
   if (!Object.keys(history).some((name) => composed(name) === composed(bucket))) {
-    if (light !== true || bucket.includes("/")) throw new MomentNotCoveredError(bucket, at, undefined, NO_HISTORY);
+    if (light !== true || bucket.includes("/")) throw notCovered(bucket, at, undefined, NO_HISTORY);
   }
-  if (!(at <= host.wall())) throw new MomentNotCoveredError(bucket, at, undefined, "that moment is not in the past");
+  if (!(at <= host.wall())) throw notCovered(bucket, at, undefined, "that moment is not in the past");
   for (let partition = 0; partition < view.claims.length; partition++)
     for (const spelling of spellingsOf(bucket))
       yield await readPartition(host, spelling, at, partition, options.w ?? view.parameters.w, options);
@@ -220,14 +220,13 @@ async function readPartition(
       continue;
     }
     const { coversW, coveredFrom, unread } = what.part;
-    if (coversW > w && coveredFrom === Number.MAX_SAFE_INTEGER)
-      throw new MomentNotCoveredError(bucket, at, undefined, NO_HISTORY);
+    if (coversW > w && coveredFrom === Number.MAX_SAFE_INTEGER) throw notCovered(bucket, at, undefined, NO_HISTORY);
     if (coversW > w && coveredFrom > at)
-      throw new MomentNotCoveredError(
+      throw notCovered(
         bucket,
         at,
         coveredFrom,
-        `the earliest moment that its history covers is ${coveredFrom}`,
+        `the earliest moment that its history covers is ${dateOf(coveredFrom)}`,
       );
     if (coversW > w) throw new IncompleteGatheringError(partition, w, unread);
     const states = [...sets].map(([key, known]) => ({
@@ -238,4 +237,14 @@ async function readPartition(
     return { states, coveredFrom, unread };
   }
   throw new NotReadyError("Reading the bucket ended early. This step changed nothing. Rewind again.");
+}
+
+function notCovered(bucket: string, at: Millis, coveredFrom: Millis | undefined, why: string): Error {
+  return new MomentNotCoveredError(bucket, at, coveredFrom, why, dateOf(at));
+}
+
+/** In the form that `tabring rewind --to` accepts. A number that is no date stays a number. */
+function dateOf(at: Millis): string {
+  const date = new Date(Math.ceil(at));
+  return Number.isNaN(date.getTime()) ? String(at) : date.toISOString();
 }
