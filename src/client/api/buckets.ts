@@ -82,7 +82,7 @@ export interface BucketOptions<Value> {
    * - "fail": the request rejects with a `QuorumError`.
    * - "keep": a read returns the available data. A write is stored on the reachable nodes, at least one, and is
    *   replicated later. In both cases `reached` is false. A request on a node that has just opened waits until the node
-   *   is ready.
+   *   is ready. A request that misses its `pr`, `pw` or `dw` still rejects.
    *
    * With "keep", a store with a `cache` saves each write in its outbox first. If no node replies, it reads from the
    * cache, leaves writes in the outbox, and sets `local` in the result. It never does so if the call or the bucket

@@ -21,8 +21,7 @@ export interface GetOptions {
    *
    * With pr + pw > n, a read sees every previously acknowledged write, whichever nodes were down in between, as long as
    * the key's owners do not change. In exchange, the request fails immediately with a `QuorumError` when too few owners
-   * are reachable or too many of them are still joining. In a bucket with `offline: "keep"`, it resolves with
-   * `reached: false` instead, if any node replies.
+   * are reachable or too many of them are still joining.
    */
   readonly pr?: number;
   /**

@@ -51,7 +51,7 @@ export class DeviceReads {
     const waiting = this.#drafts.of(key);
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
     if (!device.serves(key, options)) {
-      const got = await keptGet(host, key, options);
+      const got = await keptGet(host, key, { ...options, needsOwners: needsValue });
       device.over(key, got.set, isComplete(got) ? since : undefined);
       return { ...host.resultOf(key, got), reached: got.reached };
     }

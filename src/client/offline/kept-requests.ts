@@ -1,6 +1,7 @@
 /**
  * Requests that succeed even when other nodes are unreachable (`offline: "keep"`). They try the usual quorum first. If
  * too few nodes reply, a read returns what is available, and a write is stored on the available nodes, at least one.
+ * That lowers `r` and `w` only: a call still rejects if it misses its `pr`, `pw` or `dw`.
  *
  * These requests wait for a node that has just opened, because the first request often arrives before the node has
  * joined its cluster. They also wait and retry while the node is overloaded, which adds no disk load.
@@ -99,16 +100,18 @@ type Host = Pick<RequestHost, "now" | "after" | "silence" | "closed">;
 
 /**
  * `hasFallback` means that the device's cache or outbox can serve the request. The request then gives up on
- * unresponsive nodes after QUORUM_MS instead of at its deadline.
+ * unresponsive nodes after QUORUM_MS instead of at its deadline. Only a read whose result goes to the application
+ * passes `needsOwners`. The others merely prepare a write or check the cache, so they may do without `pr`.
  */
 export function keptGet(
   host: Host & Pick<RequestHost, "read">,
   key: Key,
-  options: ReadOptions,
+  { needsOwners = false, ...options }: ReadOptions & { readonly needsOwners?: boolean },
   hasFallback = false,
 ): Promise<Kept<Got>> {
+  const fewer = needsOwners ? { r: 1 } : { r: 1, pr: 0 };
   return kept(host, options, hasFallback, (endsAt, missed) =>
-    host.read(key, { ...options, endsAt, ...(missed !== undefined && { r: 1, pr: 0 }) }),
+    host.read(key, { ...options, endsAt, ...(missed !== undefined && fewer) }),
   );
 }
 
@@ -124,7 +127,7 @@ export function keptPut(
   const attempt = async (endsAt: Deadline, missed: QuorumError | undefined) => {
     const timed = { ...options, endsAt };
     if (missed === undefined) return host.send(key, write, timed);
-    const fewer = { ...write, spansDevices: undefined, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0) };
+    const fewer = { ...write, spansDevices: undefined, w: 1 };
     if (missed.answered.length === 0 || write.actor !== undefined)
       return host.send(key, fewer, timed).catch((error: unknown) => {
         throw isRisky && error instanceof TooManySiblingsError ? missed : error;
@@ -134,6 +137,7 @@ export function keptPut(
       return await host.send(key, { ...fewer, siblingsMax: 0 }, timed);
     } catch (error) {
       if (!(error instanceof TooManySiblingsError)) throw error;
+      if (missed.ownersAnswered < missed.ownersNeeded || missed.strictAnswered < missed.strictNeeded) throw missed;
       const { set, report } = await host.read(key, { r: 1, pr: 0, endsAt });
       return { clock: write.context, siblings: set.siblings.length, report };
     }
@@ -158,6 +162,8 @@ async function kept<Result>(
     try {
       return { ...(await attempt(endsAt, missed)), reached: missed === undefined };
     } catch (error) {
+      // An attempt that found too few owners was not sent, but the one before it may have been.
+      if (error instanceof QuorumError && !error.mayTakeEffect && missed?.mayTakeEffect === true) throw missed;
       // A slow link has used up the caller's time. Another attempt would only queue a second copy behind the first.
       if (error instanceof QuorumError && deadline.limitMs < 1 && attemptMs > PROGRESS_EVERY_MS) throw error;
       // The attempt has waited for another write of the key, and was not sent. It had only a part of the call's time.

@@ -92,7 +92,7 @@ export class VolatileTurn {
       const options = { ...this.#options, r, pr, ...quorum } as ReadOptions;
       // The write quorum alone decides whether a put or delete succeeds.
       if (isStrict && kind !== "put") return { ...(await host.read(key, options)), reached: true };
-      return keptGet(host, key, { ...options, endsAt: endsAt.part((ms) => ms / 2) });
+      return keptGet(host, key, { ...options, endsAt: endsAt.part((ms) => ms / 2), needsOwners: kind !== "put" });
     };
     let got = await get();
     if (kind !== "put" && !got.reached && got.set.siblings.length === 0 && device.firstLinkMs > 0) {

@@ -122,7 +122,8 @@ test("an update stored on only one node also keeps the expiry time", async () =>
   await during(codes(0).put("door", "1", { expiresMs: 600_000, w: 3 }));
   const { expiresAt } = await during(codes(0).get("door"));
   await during(Promise.all(cluster.stores.slice(1).map((store) => store.close())));
-  await during(codes(0).update("door", () => "2", { pw: 2 }));
+  const { result } = await during(codes(0).update("door", () => "2", { w: 2 }));
+  expect(result).toMatchObject({ reached: false });
   expect([expiresAt !== undefined, await during(codes(0).get("door"))]).toMatchObject([
     true,
     { value: "2", expiresAt },

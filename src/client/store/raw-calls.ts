@@ -17,6 +17,7 @@ import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
 import { checkQuorum, parseOperation, parseValue } from "../../host/driver/request.ts";
 import type { Deadline } from "../../host/driver/time-limit.ts";
 import { expiryOf, readableAt, withDeadline } from "../values/expiry.ts";
+import { heldToQuorum } from "./firm-quorums.ts";
 import { loneServerFor } from "./lone-requests.ts";
 import type { Listeners } from "./listeners.ts";
 import type { StoreHost } from "./parts.ts";
@@ -64,7 +65,8 @@ export class RawCalls {
     };
     this.#host.assertOpen();
     assertAllowed(this.#host, "read", key);
-    return this.#host.driver().get(key, quorum, timeLimitOf(options), options.signal);
+    const driver = this.#host.driver();
+    return heldToQuorum("get", driver.view, key, quorum, driver.get(key, quorum, timeLimitOf(options), options.signal));
   }
 
   resultOf(key: Key, { set, first, report }: Got): GetResult {
@@ -141,7 +143,16 @@ export class RawCalls {
     const put = { key, write, prefer, timeoutMs: timeLimitOf(options), signal };
     const { device, operations } = this.#buckets();
     const sending = operations.send(put, isCallersId, (sent) => {
-      const attempt = (final: ClientWrite) => this.#host.driver().put(key, final, sent.prefer, sent.timeoutMs, signal);
+      const attempt = (final: ClientWrite) => {
+        const driver = this.#host.driver();
+        return heldToQuorum(
+          "put",
+          driver.view,
+          key,
+          final,
+          driver.put(key, final, sent.prefer, sent.timeoutMs, signal),
+        );
+      };
       return device.stamps.send(
         key,
         device.withNamedDot(key, write),

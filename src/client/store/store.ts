@@ -246,6 +246,8 @@ export class TabringStore implements Store {
     this.#assertOpen();
     const { r, w, pr, pw, dw, buffered = false, policy = "siblings" } = taken;
     await this.#driver.setBucket(name, { r, w, pr, pw, dw, buffered, policy });
+    // The status follows a little later, but the very next call must know whether the device may serve this bucket.
+    this.#buckets.device.onStatus();
   }
 
   buckets(): readonly BucketEntry[] {

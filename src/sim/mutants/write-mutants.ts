@@ -11,8 +11,8 @@ export const writeMutants = mutantsIn<Mutant>({
       trap: "A pause of the server loses the appends of connected users.",
       bug: "A write that is sent again with a lower quorum is no longer conditional.",
       ...by("updates", "appends count at a round trip of"),
-      find: "dw: Math.min(1, write.dw ?? 0) }",
-      replace: "dw: Math.min(1, write.dw ?? 0), siblingsMax: undefined }",
+      find: "spansDevices: undefined, w: 1 }",
+      replace: "spansDevices: undefined, w: 1, siblingsMax: undefined }",
     },
   },
   "client/store/buckets/update.ts": {

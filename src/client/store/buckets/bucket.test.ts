@@ -74,12 +74,12 @@ describe("the merged value of several siblings", () => {
 
 test("a request passes on only the given options, so that the bucket's defaults apply to the rest", async () => {
   const plain = await carts([]);
-  const tuned = await carts([], undefined, { r: 1, pr: 1, w: 2, pw: 2, policy: "siblings" });
+  const tuned = await carts([], undefined, { r: 1, pr: 1, w: 2, pw: 1, policy: "siblings" });
   const [gets, puts] = [vi.spyOn(Driver.prototype, "get"), vi.spyOn(Driver.prototype, "put")];
   for (const bucket of [plain, tuned]) await bucket.update("ada", () => [3]);
   expect(gets.mock.calls.map(([, quorum]) => quorum)).toEqual([{}, { r: 1, pr: 1 }]);
   expect(puts.mock.calls.map(([, { w, pw, dw, policy }]) => ({ w, pw, dw, policy }))).toEqual([
     {},
-    { w: 2, pw: 2, policy: "siblings" },
+    { w: 2, pw: 1, policy: "siblings" },
   ]);
 });
