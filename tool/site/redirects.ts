@@ -8,6 +8,13 @@ const MOVED: Readonly<Record<string, string>> = {
   "docs/error-reasons.html": "docs/errors.html",
   "docs/guarantee-details.html": "docs/guarantees.html",
   "docs/refused-writes.html": "docs/offline.html#refused-writes",
+  "docs/table-edge-cases.html": "docs/table-availability.html",
+  "docs/internal-terms.html": "src/README.html#terms",
+  "docs/conflict-details.html": "docs/writing.html",
+  "docs/offline-details.html": "docs/writing.html",
+  "docs/merged-updates.html": "docs/writing.html#after-a-reload",
+  "docs/compatibility.html": "docs/upgrades.html",
+  "docs/older-members.html": "docs/upgrades.html",
   "docs/large-rings.html": "docs/limits.html#clusters",
   "docs/point-in-time.html": "docs/history.html#restore-a-table-to-a-past-moment",
 };

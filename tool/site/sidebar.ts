@@ -42,10 +42,9 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "CHANGELOG.md",
     "SECURITY.md",
   ],
-  "Details and edge cases": docs("table-edge-cases"),
   Teach: docs("exercises", "teaching", "homework", "checker", "writing-exercises"),
   Internals: [
-    ...docs("internal-terms", "storage", "testing"),
+    ...docs("storage", "testing"),
     "src/README.md",
     "src/core/README.md",
     "signaling/README.md",

@@ -4,7 +4,7 @@ import { deadLinks } from "./dead-links.ts";
 import { manualPage } from "./demo-manual.ts";
 import { ROOT } from "./paths.ts";
 import { redirects } from "./redirects.ts";
-import { assertListed } from "./sidebar.ts";
+import { PAGES, assertListed } from "./sidebar.ts";
 import { sourceUrl } from "./source-links.ts";
 
 test("a page of the manual that the sidebar does not list is an error", () => {
@@ -74,12 +74,8 @@ test("the demo's own copy of the manual has no dead link, and leads back to the 
 });
 
 test("the address of a removed page redirects to an existing heading, and replaces no page", () => {
-  const names = readdirSync(`${ROOT}docs`).filter((name) => name.endsWith(".md"));
   const pages = new Map(
-    names.map((name) => [
-      `docs/${name.replace(/md$/, "html")}`,
-      manualPage(readFileSync(`${ROOT}docs/${name}`, "utf8")),
-    ]),
+    PAGES.map((path) => [path.replace(/md$/, "html"), manualPage(readFileSync(ROOT + path, "utf8"))]),
   );
   expect(redirects().filter(([path]) => pages.has(path))).toEqual([]);
   const dead = deadLinks(new Map([...pages, ...redirects()]));
