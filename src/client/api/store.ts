@@ -345,7 +345,7 @@ export interface Store extends AsyncDisposable {
    * Deletes a user's account data: ends its sessions, removes its scopes, and deletes its own keys, files, documents
    * and table items. Those are what lies under a role's pattern with `{self}`, unless another guest has written it too,
    * and what only this user has written. In tables, only `write` patterns count. The report lists what stays.
-   * A key remembers only 16 of its earlier writers, so beyond that the user may no longer be known as one of them.
+   * For what an erasure cannot find, see "Deleting an account" in `docs/forgetting.md`.
    *
    * On a server, the call waits for the reactions that are running with a value that it deletes, for at most their
    * `timeoutMs`. If a reaction makes the call, pass that reaction's `signal`.
@@ -680,14 +680,8 @@ export interface Store extends AsyncDisposable {
    * apart from histories and backups. Devices that are away are then treated as if they had been away for that long:
    * nothing is lost, but what cannot be judged is set aside.
    *
-   * A purge leaves the following, which a privacy policy may have to name:
-   * - your backups, and the `history` of buckets and tables until its `keepMs` has passed;
-   * - an erased user's person, which is a hash of the user id and keeps the user locked out;
-   * - the records of DynamoDB streams, the items in `leftBehind()`, and the keys of recent transactions that spanned
-   *   partitions;
-   * - a deleted key, encrypted, and hashes of it and of its last value, until each reaction has handled the delete;
-   * - the caches on devices, and the logs of recent table writes on tabs and on servers without `keep`;
-   * - a table's recent `changes`, in memory only, until the server restarts.
+   * The manual lists what a purge leaves, which a privacy policy may have to name: see "Free the space now" in
+   * `docs/forgetting.md`.
    *
    * Rejects with a `NotReadyError` if the cluster does not forget, or after `timeoutMs`, ten minutes by default.
    * Rejects with a `StorageError` if a server's disk is too full to go on, or its files cannot be wiped.
