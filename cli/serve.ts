@@ -28,7 +28,7 @@ const CERTIFICATE_NOTE =
 function welcomeLines(
   server: TabringServer,
   pages: string | undefined,
-  { keep, https, staticFolder, node }: Settings,
+  { https, staticFolder, node }: Settings,
 ): string[] {
   const lines: string[] = [];
   const { address, network, invite } = server;
@@ -59,7 +59,7 @@ function welcomeLines(
   if (pages !== undefined && isDemo(pages)) lines.push(`Teach a class: ${linkAt(address, "#/shop?teach", invite)}`);
   lines.push("These links contain the secret and give full access. Do not project them; give others a guest link.");
   lines.push(
-    server.store.nodes().some(({ self, capacity }) => self && capacity > 0) || keep === true
+    server.keeps
       ? "The server keeps the data, even when all tabs are closed."
       : "The tabs keep the data. With --keep, the server keeps it too.",
   );

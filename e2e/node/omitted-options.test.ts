@@ -86,6 +86,13 @@ test.each(["data", "snapshot"])("a salvage of the %s that has lost all rows keep
   await expect(server.store.previewRewind("prices", Date.now())).resolves.toMatchObject({ keys: 0 });
 });
 
+test("a salvaged server that still waits for its cluster says that it keeps the data", async () => {
+  const { at } = await withLostRows();
+  const server = await ChildServer.launch(["--port", "0", "--data", at("snapshot"), "--salvage"]);
+  onTestFinished(async () => void (await server.ended("SIGKILL")));
+  expect(await server.printed(/(The \w+ keeps? the data)/)).toBe("The server keeps the data");
+});
+
 test("a salvage that cannot know whether to keep the data changes nothing, and asks for the options", async () => {
   const { at, salvage, notices } = await withLostRows();
   await rm(at("data", "tabring.options"), { force: true });

@@ -90,6 +90,8 @@ export interface TabringServer {
   readonly store: Store;
   /** The absolute path of the data folder. */
   readonly dataFolder: string;
+  /** Whether the server keeps the data, because of the option `keep` or because its data folder remembers that. */
+  readonly keeps: boolean;
   /** Undefined unless the server was started with `dynamodb: true`. */
   readonly dynamodb: DynamoDbAccess | undefined;
   /**
@@ -399,6 +401,7 @@ async function start(
       },
       store,
       dataFolder: outerFolder,
+      keeps: capacity > 0,
       admitGuests: () => admitGuests(dataFolder),
       dynamodb: endpoint && {
         endpoint: server.address + DYNAMODB_PATH,
