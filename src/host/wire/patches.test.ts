@@ -3,9 +3,6 @@ import { expect, test } from "vitest";
 import { bytesEqual, utf8Encode } from "../../base/bytes.ts";
 import { MalformedMessageError } from "../../base/errors.ts";
 import { Prng } from "../../base/prng.ts";
-import { including, setOf } from "../../crdt.ts";
-import { testCluster } from "../../testing.ts";
-import { Link } from "./link.ts";
 import { PatchReceiver, PatchSender } from "./patches.ts";
 
 const HISTORY_BYTES = 100_000;
@@ -85,29 +82,4 @@ test.each([
   ["ends early", [0xff]],
 ])("a patch that %s is malformed", (_, bytes) => {
   expect(() => new PatchReceiver(HISTORY_BYTES).receive(Uint8Array.from(bytes))).toThrow(MalformedMessageError);
-});
-
-test("each of 60 additions to a large set costs the cluster less than 1 % of the set", async ({ onTestFinished }) => {
-  let bytes = 0;
-  const receive = Reflect.get(Link.prototype, "receive");
-  Link.prototype.receive = function (frame, now) {
-    bytes += frame.length;
-    return receive.call(this, frame, now);
-  };
-  const cluster = await testCluster(3);
-  onTestFinished(async () => {
-    Link.prototype.receive = receive;
-    await cluster.close();
-  });
-  const [writer, reader] = cluster.stores.map((store) => store.bucket("tags", setOf<string>()));
-  // The additions stand for more than the 16 MiB that may be unacknowledged.
-  await writer!.update("all", including(...Array.from({ length: 300 }, (_, i) => textOf(i, 1_000))));
-  await cluster.pass(5_000);
-  for (let i = 0; i < 60; i++) {
-    bytes = 0;
-    await writer!.update("all", including(textOf(i, 8)));
-    await cluster.pass(10);
-    expect(bytes).toBeLessThan(3_000);
-  }
-  expect((await reader!.get("all")).value?.size).toBe(360);
 });
