@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
+import { Prng } from "../../base/prng.ts";
 import type { Store } from "../../index.ts";
 import { decodeContext } from "../../host/wire/context.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
@@ -54,3 +55,41 @@ test("a page that has not seen its predecessor's last write takes a new actor, a
   await cluster.pass(5_000);
   expect((await cluster.stores[0]!.bucket("notes").get("k")).values.toSorted()).toEqual(["first", "second"]);
 });
+
+test.each(["member", "light client", "guest"] as const)(
+  "appends from a tab that keeps reloading, on and off the network, all survive beside another writer's: %s",
+  async (role) => {
+    for (let seed = 1; seed <= 2; seed++) {
+      const { cluster, index } = await clusterWith(role);
+      const random = Prng.fromNumber(seed);
+      const resolved: number[] = [];
+      for (let step = 0; step < 60; step++) {
+        if (random.chance(0.6)) await cluster.restart(index);
+        const notes = cluster.stores[random.chance(0.8) ? index : 0]!.bucket<number[]>("notes");
+        if (step === 0 || random.chance(0.8)) await notes.get("k");
+        // A call that the next reload interrupts may reject, and then promises nothing.
+        const appending = notes
+          .update("k", (steps = []) => [...steps, step])
+          .then(
+            () => resolved.push(step),
+            () => undefined,
+          );
+        if (step === 0 || random.chance(0.7))
+          await notes.get("other").then(() => cluster.pass(random.pick([5, 300, 6_000])!));
+        void appending;
+        if (random.chance(0.1)) cluster.cut([index]);
+        else if (random.chance(0.4)) cluster.heal();
+      }
+      cluster.heal();
+      await cluster.pass(60_000);
+      const { values } = await cluster.stores[0]!.bucket<number[]>("notes").get("k");
+      expect(resolved.length).toBeGreaterThan(20);
+      expect(
+        resolved.filter((step) => !values.flat().includes(step)),
+        `lost with seed ${seed}`,
+      ).toEqual([]);
+      for (const steps of values) expect(new Set(steps).size, `repeated with seed ${seed}`).toBe(steps.length);
+      await cluster.close();
+    }
+  },
+);
