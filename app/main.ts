@@ -23,17 +23,7 @@ if (location.protocol !== "file:") {
   mount(App, { target, props: { openStore } });
   // Each of these would otherwise be requested only after the one before it has run. Whoever needs one reports its
   // failure. The links of a class and of a shared cart open other pages first.
-  if (/^#\/shop\?(?!.*&(class|teach|view)\b)/.test(location.hash)) {
-    const isMember = isSecureContext && !/&(light|grant)\b/.test(location.hash);
-    const node = isMember ? [import("../src/client/open/open-member.ts")] : [];
-    const links = import("../src/host/browser/webrtc-transport.ts");
-    void Promise.allSettled([
-      import("./shop/Shop.svelte"),
-      storeCode(),
-      import("./state/cart.svelte.ts"),
-      ...node,
-      links,
-    ]);
-  }
+  if (/^#\/shop\?(?!.*&(class|teach|view)\b)/.test(location.hash))
+    void Promise.allSettled([import("./shop/Shop.svelte"), storeCode(), import("./state/cart.svelte.ts")]);
   registerWorker();
 }

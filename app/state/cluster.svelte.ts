@@ -13,8 +13,6 @@ import type { Note } from "../../src/core/dynamo/protocol/note.ts";
 import { MEMBERS_MAX, type NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { serveAccessCalls } from "../../src/client/bindings/access-relay.ts";
 import { serveKeyReports } from "../../src/client/bindings/key-reports.ts";
-import { throttle } from "../../src/client/bindings/throttle.ts";
-import { pageClock } from "../../src/host/browser/page-clock.ts";
 import { type Invite, isLight } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";
@@ -24,6 +22,7 @@ import { type Fault, FaultChannel, type Sides } from "./fault-channel.ts";
 import { setShopBuckets } from "./shop-buckets.ts";
 import { type TabCut, tabCutOf } from "./tab-cut.ts";
 import { votingZoneIn } from "./voting-tab.ts";
+import { spaced } from "./waiting.ts";
 
 export type OpenStore = (options: OpenStoreOptions) => Promise<Store>;
 
@@ -260,11 +259,7 @@ export class ClusterState {
   }
 
   #listen(store: Store, signal: AbortSignal): void {
-    const take = throttle(
-      pageClock,
-      () => SNAPSHOT_MS,
-      () => void (signal.aborted || this.#take(store)),
-    );
+    const take = spaced(SNAPSHOT_MS, signal, () => this.#take(store));
     store.on("status", take, { signal });
     store.on("trace", ({ note }) => this.#note(note), { signal });
     store.on("refused", (refusal) => this.#refused(refusal), { signal });

@@ -14,6 +14,23 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
+/** Returns a function that runs `work` at once, or else when its last run is `apartMs` ago. */
+export function spaced(apartMs: number, signal: AbortSignal, work: () => void): () => void {
+  let state: "idle" | "resting" | "due" = "idle";
+  const rest = (): void => {
+    const wasDue = state === "due";
+    state = "idle";
+    if (wasDue && !signal.aborted) run();
+  };
+  const run = (): void => {
+    if (state !== "idle") return void (state = "due");
+    state = "resting";
+    setTimeout(rest, apartMs);
+    work();
+  };
+  return run;
+}
+
 /**
  * Runs `work` for each item, at most `atOnce` at a time, and starts them in order. Starts no more after a
  * failure or when the signal is aborted.

@@ -75,7 +75,7 @@ export interface NodeView {
 
 type Detail = "transfers" | "waitsFor" | "sizes";
 
-/** The view without the parts that take a walk over all partitions. A store reads this for each status and many calls. */
+/** The view without the parts that take a walk over all partitions. A store reads this for many calls. */
 export type NodeStatus = Omit<NodeView, Detail>;
 
 /** How fresh a light client's view of the members is. The counters start when the client is opened. */

@@ -9,7 +9,7 @@ const textOf = (path: string): string => readFileSync(new URL(path, root), "utf8
 test.each(["deploy/Dockerfile", "starter/Dockerfile"])(
   "%s has the manual's Node, and prunes optional peers",
   (path) => {
-    const [, recommended] = /A server needs Node (\d+)/.exec(textOf("docs/deployment.md")) ?? [];
+    const [, recommended] = /server needs Node (\d+)/.exec(textOf("docs/deployment.md")) ?? [];
     const text = textOf(path);
     expect(text.match(/(?<=^FROM node:)\d+/gm)).toEqual([recommended, recommended]);
     expect(text).toMatch(/^RUN .*npm pkg delete devDependencies && npm prune --legacy-peer-deps$/m);

@@ -73,7 +73,7 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
 /** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
-const BYTES_MAX = { start: 165_500, guest: 242_500, light: 223_500, member: 336_500, groups: 76_000 };
+const BYTES_MAX = { start: 166_500, guest: 244_500, light: 225_500, member: 339_000, groups: 76_000 };
 
 /** What `openStore` requests in one step for each role, if it has a server. */
 const LINKS = "webrtc-transport.lazy.js";

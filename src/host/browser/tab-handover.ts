@@ -1,10 +1,9 @@
 /**
  * Passes a value from a page to the next page of the same tab, at most once.
  *
- * The value is in sessionStorage, which a closing page can still write, and which a copy of the profile lacks unless the
- * browser restores its tabs too. A duplicated tab does get a copy, so the taker must also claim the value's id in the
- * database that all tabs share. A restored profile would have both the value and no claim, which is why a value expires
- * sooner than a backup can be made, used and restored.
+ * The value is in sessionStorage, which a closing page can still write. A duplicated tab gets a copy of that, so the
+ * taker must also claim the value's id in the database that all tabs share. A profile that is restored together with
+ * its tabs would have the value but not the claim, so a value expires sooner than a backup can be made and restored.
  */
 
 import type { IDBPDatabase } from "idb";

@@ -214,8 +214,8 @@ export class Put<Value> implements WriteCall {
     // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
     const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
     const erased = isShown && this.#steps.erasesHidden ? followed.set.clock : [];
-    // The last write of the tab's previous page is older than this call. Replacing it from the start, and not only after
-    // the read, lets the write continue that page's actor.
+    // The last write of the tab's previous page is older than this call. Replacing it from the start, and not only
+    // after the read, lets the write continue that page's actor.
     const isUnread = this.#replacesSeen && seen === undefined && this.#given.context === undefined;
     const mayInherit = isUnread && this.#steps.versions.seal === undefined;
     const inherited = mayInherit ? host.device.contact.dots().inheritedDot(address) : undefined;
