@@ -5,6 +5,8 @@
  * only another writer can have stored, are shared too, and count as different.
  */
 
+import { bytesEqual } from "../../base/bytes.ts";
+
 const DEPTH_MAX = 1_024;
 /** A value may be circular. Most values are flat, and need not pay for tracking their objects. */
 const TRACKED_FROM_DEPTH = 2;
@@ -94,6 +96,7 @@ export function isEqual(a: unknown, b: unknown, depth = 0): boolean {
   // Svelte wraps dates, sets and maps in subclasses.
   const isSameClass = [Date, Set, Map].some((type) => a instanceof type && b instanceof type);
   if (!isSameClass && Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
+  if (a instanceof Uint8Array) return bytesEqual(a, b as Uint8Array);
   const content = contentOf(a);
   return content !== undefined && isEqual(content, contentOf(b), depth + 1);
 }
