@@ -40,8 +40,11 @@ export const PREFIXES: Kind = {
 /** The rows that the collection has been given for one list. */
 interface Shown {
   readonly entries: PrefixList["entries"];
-  readonly rows: ReadonlyMap<RowKey, Row>;
+  /** The list's next `Shown` takes this map over, and changes it. */
+  readonly rows: Map<RowKey, Row>;
   readonly invalid: readonly UnreadableEntry[];
+  /** The keys whose rows may differ from those of the previous `Shown`, with their rows at that time. */
+  readonly touched: ReadonlyMap<RowKey, Row | undefined>;
 }
 
 export class CollectionSync {
@@ -140,17 +143,17 @@ export class CollectionSync {
     const lists = isSignedOut(this.host.over) ? [] : this.lists.all;
     if (isSignedOut(this.host.over)) this.rollBackUncommitted();
     const before = this.#shown;
+    const hadRows = [...before].flatMap(([list, { rows }]) => (rows.size > 0 ? [list] : []));
     this.#shown = new Map(lists.map((list) => [list, this.#read(list, before.get(list))]));
     const state = this.#stateOf(lists);
     this.#hasLoaded ||= state !== "loading";
     // TanStack DB can hold changes back while a write is in flight, except after `truncate`. Rows that the user may no
     // longer see must go at once. So must rows from a server's rendering that the lists lack.
-    const isLost = ([list, { rows }]: [PrefixList, Shown]) =>
-      rows.size > 0 && (!this.#shown.has(list) || isDenied(list.error));
-    const strays = state === "loading" ? [] : this.#takeStrays(before);
-    const isReset = [...before].some(isLost) || (strays.length > 0 && !this.#mayHaveStrays);
+    const isLost = (list: PrefixList) => !this.#shown.has(list) || isDenied(list.error);
+    const strays = state === "loading" ? [] : this.#takeStrays();
+    const isReset = hadRows.some(isLost) || (strays.length > 0 && !this.#mayHaveStrays);
     // The listeners of the collection run in these calls, and may throw.
-    callAside(() => this.#write(isReset ? new Map() : before, isReset, strays));
+    callAside(() => this.#write(isReset, strays));
     const { collection, markError, markReady } = this.#params;
     if (this.#failure !== undefined && collection.status !== "error") callAside(() => markError(this.#failure));
     if (this.#failure === undefined && this.#hasLoaded && collection.status !== "ready") callAside(markReady);
@@ -170,9 +173,9 @@ export class CollectionSync {
   }
 
   /** The rows without an entry that are certainly gone. An incomplete list refutes only what this device deleted. */
-  #takeStrays(before: ReadonlyMap<PrefixList, Shown>): RowKey[] {
+  #takeStrays(): RowKey[] {
     if (!this.#mayHaveStrays) return [];
-    const wasListed = (key: RowKey) => before.get(this.lists.listOf(String(key))!)?.rows.has(key) === true;
+    const wasListed = (key: RowKey) => this.#shown.get(this.lists.listOf(String(key))!)?.touched.get(key) !== undefined;
     const strays = syncedKeys(this.#params.collection).filter((key) => !this.entry(key) && !wasListed(key));
     // A guest that has never been admitted has no scopes yet, from which its prefixes may follow.
     const guest = this.host.guest();
@@ -213,7 +216,7 @@ export class CollectionSync {
     return isOffline ? "offline" : "live";
   }
 
-  #write(before: ReadonlyMap<PrefixList, Shown>, isReset: boolean, strays: readonly RowKey[]): void {
+  #write(isReset: boolean, strays: readonly RowKey[]): void {
     const changes: Parameters<SyncParams["write"]>[0][] = isReset ? [] : strays.map((key) => ({ type: "delete", key }));
     const { collection, begin, truncate, write, commit } = this.#params;
     const inFlight = mutationsInFlight(collection);
@@ -221,13 +224,12 @@ export class CollectionSync {
     const isAtOnce = inFlight.every(({ optimistic }) => optimistic);
     const byKey = new Map<unknown, typeof inFlight>(inFlight.map(({ key }) => [key, []]));
     for (const mutation of inFlight) byKey.get(mutation.key)!.push(mutation);
-    for (const [list, shown] of this.#shown) {
-      const old = before.get(list);
-      if (old === shown) continue;
-      for (const key of old?.rows.keys() ?? []) if (!shown.rows.has(key)) changes.push({ type: "delete", key });
+    for (const { rows, touched } of this.#shown.values()) {
+      for (const key of isReset ? [] : touched.keys()) if (!rows.has(key)) changes.push({ type: "delete", key });
       // An update of a missing row inserts it, whereas an insert of an existing one throws.
-      for (const [key, row] of shown.rows) {
-        if (row === old?.rows.get(key)) continue;
+      for (const key of (isReset ? rows : touched).keys()) {
+        const row = rows.get(key);
+        if (row === undefined || (!isReset && row === touched.get(key))) continue;
         changes.push({ type: "update", value: row.fields });
         if (isAtOnce) this.edits.rebase(byKey.get(key) ?? [], row);
       }
@@ -241,11 +243,20 @@ export class CollectionSync {
   }
 
   #read({ entries }: PrefixList, before: Shown | undefined): Shown {
-    if (entries === before?.entries) return before;
-    const rows = new Map<RowKey, Row>();
+    const touched = new Map<RowKey, Row | undefined>();
+    if (entries === before?.entries) return { ...before, touched };
+    const rows = before?.rows ?? new Map<RowKey, Row>();
     const invalid: UnreadableEntry[] = [];
-    for (const entry of entries) {
+    const { gone, added } = this.#differences(before, entries);
+    for (const entry of gone) {
       const row = this.#rowOf(entry);
+      if ("error" in row || rows.get(row.key) !== row) continue;
+      touched.set(row.key, row);
+      rows.delete(row.key);
+    }
+    for (const entry of added) {
+      const row = this.#rowOf(entry);
+      if (!("error" in row || touched.has(row.key))) touched.set(row.key, rows.get(row.key));
       const twin = "error" in row ? undefined : rows.get(row.key);
       if ("error" in row) invalid.push(row);
       else if (twin === undefined) rows.set(row.key, row);
@@ -258,7 +269,23 @@ export class CollectionSync {
         if (isWritten) rows.set(row.key, row);
       }
     }
-    return { entries, rows, invalid };
+    return { entries, rows, invalid, touched };
+  }
+
+  /** An entry that has not changed keeps its identity and its order, so it is passed without a lookup. */
+  #differences(before: Shown | undefined, entries: PrefixList["entries"]): Record<"gone" | "added", typeof entries> {
+    const old = before?.entries ?? [];
+    const [gone, added]: [Entry<Fields>[], Entry<Fields>[]] = [[], []];
+    let at = 0;
+    for (const entry of entries) {
+      if (entry !== old[at] && this.#rows.has(entry))
+        while (at < old.length && old[at] !== entry) gone.push(old[at++]!);
+      if (entry === old[at]) at++;
+      else added.push(entry);
+    }
+    // Which of two spellings of a key holds the row depends on both, and on their order.
+    const mayHaveTwins = before?.invalid.length !== 0 || added.some(({ key }) => key !== composed(key));
+    return mayHaveTwins ? { gone: old, added: entries } : { gone: gone.concat(old.slice(at)), added };
   }
 
   #rowOf(entry: Entry<Fields>): Row | UnreadableEntry {
