@@ -209,3 +209,21 @@ test("an item or a result that the page has mutated is rendered anew when the ch
   await cluster.pass(500);
   expect([live.current, live.current === items]).toEqual([items, false]);
 });
+
+test("a change among 100 items keeps the others without hashing them", async () => {
+  const { cluster, store, sell } = await open();
+  const seats = Array.from({ length: 100 }, (_, i) => ({ show: "hamlet", seat: 2 * i }));
+  await store.batch(seats.map((put) => ({ table: store.table("seats"), put })));
+  const live = hamlet(store);
+  follow(live);
+  await cluster.pass(500);
+  const before = live.current;
+  const stringify = vi.spyOn(JSON, "stringify");
+  onTestFinished(() => stringify.mockRestore());
+  await sell(101);
+  await cluster.pass(500);
+  const hashed = stringify.mock.calls.filter(([field]) => Array.isArray(field) && field[0] === "seat");
+  expect(hashed.length).toBeLessThan(5);
+  expect(live.current.filter((item) => !before.includes(item))).toEqual([{ show: "hamlet", seat: 101 }]);
+  expect(live.current).toHaveLength(101);
+});

@@ -6,6 +6,7 @@ import { FLAG, type Kinds, isPlain, kind, parseArgument, parseOptions } from "..
 import { WeakValues } from "../store/buckets/weak-values.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { finderOf } from "../store/item-places.ts";
+import { isEqual } from "../values/copies.ts";
 import { LiveSource, isSignedOut, sharedOf, warnAside } from "../values/live.ts";
 import { type QueryRange, type QueryResult, followQuery } from "./query-follower.ts";
 
@@ -141,8 +142,15 @@ function summaryOf({ hasMore, unreadable }: Omit<QueryResult, "items">): string 
 
 /** Replaces each item with an equal one from `before`, so that frameworks need not render it again. */
 function reusing(before: readonly unknown[], items: readonly unknown[]): unknown[] {
-  const find = finderOf(before);
-  return items.map((item) => before[find(item)[0] ?? -1] ?? item);
+  // Most changes leave both ends as they are, and comparing in place is much faster than searching.
+  const shared = Math.min(before.length, items.length);
+  let [head, tail] = [0, 0];
+  while (head < shared && isEqual(before[head], items[head])) head++;
+  while (head + tail < shared && isEqual(before.at(-1 - tail), items.at(-1 - tail))) tail++;
+  const middle = before.slice(head, before.length - tail);
+  const find = finderOf(middle);
+  const changed = items.slice(head, items.length - tail).map((item) => middle[find(item)[0] ?? -1] ?? item);
+  return [...before.slice(0, head), ...changed, ...before.slice(before.length - tail)];
 }
 
 function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
