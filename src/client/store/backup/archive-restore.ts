@@ -9,7 +9,7 @@
  * Tables (`table-restore.ts`) are created first and filled last, so that a conflicting table stops the restore at once,
  * and full tables do not hold back the buckets.
  *
- * Limits: one partition, and all Yjs documents, in memory.
+ * Limits: one partition, BATCH_BYTES of earlier partitions, and all Yjs documents, in memory.
  */
 
 import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, Store } from "../../api.ts";
@@ -26,13 +26,16 @@ import type { StoreHost } from "../parts.ts";
 import { piecesOf, tableCode, verify } from "./archive-source.ts";
 import { restoreRoles } from "./archived-roles.ts";
 import { planSettings } from "./archived-settings.ts";
-import { mergedByKey } from "./bulk-work.ts";
+import { bytesOf, mergedByKey } from "./bulk-work.ts";
 import { type ErasedData, Mentions, erasedIn } from "./erased-users.ts";
 import { planHold } from "./held-guests.ts";
 import { KeyRestore, isClientKey } from "./key-restore.ts";
 import { addToDocument } from "./restored-document.ts";
 import { hasPerson, mentionsPerson, planPersons } from "./restored-persons.ts";
 import { partway } from "./rewritten-versions.ts";
+
+/** Most partitions have few keys, and a batch waits for its slowest write, so small partitions share a batch. */
+const BATCH_BYTES = 2 ** 20;
 
 export async function restoreArchive(
   host: StoreHost,
@@ -137,17 +140,22 @@ async function restoreBuckets(
   erased: ErasedData | undefined,
 ): Promise<void> {
   const documents = new Map<string, ArchiveRecord[]>();
+  const records: (ArchiveRecord & { readonly target: string })[] = [];
+  let bytes = 0;
   for await (const partition of partitions) {
-    const records: (ArchiveRecord & { readonly target: string })[] = [];
     for (const archived of partition) {
       const target = rename(archived.key);
       if (target === undefined) continue;
+      bytes += bytesOf(archived);
       const record = erased === undefined ? archived : erased.remainderOf(archived);
       if (record === undefined) keys.skipErased(target);
       else if (target !== record.key || !addToDocument(documents, record)) records.push({ ...record, target });
     }
-    await keys.restoreKeys(records);
+    if (bytes < BATCH_BYTES) continue;
+    await keys.restoreKeys(records.splice(0));
+    bytes = 0;
   }
+  await keys.restoreKeys(records);
   for (const [document, records] of documents) await keys.restoreDocument(document, records);
 }
 

@@ -7,6 +7,12 @@ import type { ArchiveRecord } from "../../../host/wire/archive.ts";
 export const PART_TIMEOUT_MS = 30_000;
 export const WRITE_CONCURRENCY = 16;
 
+/** About what a record takes in memory or in a message, beside its key and its values. */
+const RECORD_BYTES = 200;
+
+export const bytesOf = ({ key, set }: ArchiveRecord): number =>
+  set.siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), RECORD_BYTES + key.length);
+
 /** Merges what several replicas returned for a key into one record. */
 export function mergedByKey(records: readonly ArchiveRecord[]): ArchiveRecord[] {
   const merged = new Map<Key, DvvSet>();

@@ -14,7 +14,7 @@ import { RECEIPTS } from "../../values/reaction-receipts.ts";
 import { compareAge } from "../../values/version-order.ts";
 import { clientKey } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
-import { WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
+import { WRITE_CONCURRENCY, bytesOf, forEachConcurrently } from "./bulk-work.ts";
 import { DOCUMENTS, planDocument } from "./restored-document.ts";
 import { planRestore } from "./restored-key.ts";
 import type { PersonsPlan } from "./restored-persons.ts";
@@ -22,6 +22,9 @@ import { keepingEndedSessions, targetIn } from "./restored-user.ts";
 import { actorFor, overwrite, withWritersOf } from "./rewritten-versions.ts";
 
 const SKIPPED_MAX = 10_000;
+/** More writes share a flush of the disk. Large ones would only wait for the link, and could time out on a slow one. */
+const SMALL_CONCURRENCY = 64;
+const SMALL_BYTES = 4_096;
 const KEYS_ONLY = { codec: { encode: () => new Uint8Array(), decode: () => true }, reconcile: () => true };
 
 type Outcome = "written" | "brought-back" | "unchanged" | "erased" | (SkippedKey | UnfitKey)["reason"];
@@ -69,7 +72,8 @@ export class KeyRestore {
 
   /** `ofChanged` are the pieces of a changed document. One that is missing was compacted, and need not come back. */
   restoreKeys(records: readonly Target[], ofChanged?: ReadonlySet<Key>): Promise<void> {
-    return this.#each(records, async (record, signal) => {
+    const most = records.every((record) => bytesOf(record) <= SMALL_BYTES) ? SMALL_CONCURRENCY : WRITE_CONCURRENCY;
+    const restore = async (record: Target, signal: AbortSignal): Promise<void> => {
       const isOfChanged = ofChanged?.has(record.key) === true;
       const isPart = this.#archive.partialKeys?.includes(record.key) === true;
       const options: RestoreOptions = {
@@ -81,7 +85,8 @@ export class KeyRestore {
       const outcome = await this.#restoreKey(record, options, signal);
       if (isPart) this.#count(record.target, "too-large");
       else this.#count(record.target, isOfChanged && outcome !== "written" ? "changed" : outcome);
-    });
+    };
+    return forEachConcurrently(most, records, restore, this.#options.signal);
   }
 
   /** The report counts an erased user's key, but does not name it. */

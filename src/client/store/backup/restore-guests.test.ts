@@ -137,6 +137,6 @@ test("an error in the middle of a restore says how far it got", async () => {
   const onProgress = ({ keys }: { keys: number }) => void (keys === 50 && target.close());
   const error = await target.restore(await archiveOf(store), { onProgress }).catch((error: unknown) => error);
   expect(error).toMatchObject({ name: "NotReadyError" });
-  expect(String(error)).toMatch(/The restore is incomplete: at least 5\d keys/);
+  expect(String(error)).toMatch(/The restore is incomplete: at least [56]\d keys/);
   expect(String(error)).not.toContain("Nothing was");
 });

@@ -1,11 +1,12 @@
 /** Restores and rewinds after keys were deleted, overwritten or have expired. */
 
 import { getEventListeners } from "node:events";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { RestoreOptions } from "../../api.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { add, counter } from "../../../crdt.ts";
 import { MemoryCluster } from "../../../testing/memory-cluster.ts";
+import { INTERNALS, type StoreInternals } from "../internals.ts";
 
 let cluster: MemoryCluster;
 beforeEach(async () => {
@@ -167,3 +168,26 @@ test("concurrent writes share one listener on the caller's signal, which still a
   await expect(restore({ signal: stop.signal, onProgress })).rejects.toMatchObject({ name: "AbortError" });
   expect(Math.max(...counts)).toBe(1);
 });
+
+test.each([
+  { bytes: 100, most: 64 },
+  { bytes: 20_000, most: 16 },
+])(
+  "a restore writes $most keys of $bytes bytes at a time, although they are in different partitions",
+  async (given) => {
+    const keys = Array.from({ length: 70 }, (_, i) => `note ${i}`);
+    await during(notes().putMany(keys.map((key) => [key, "x".repeat(given.bytes)] as const)));
+    const restore = await backUp();
+    const [host] = Reflect.get(store(), INTERNALS) as StoreInternals;
+    const driver = host.driver();
+    const put = driver.put.bind(driver);
+    let [inFlight, most] = [0, 0];
+    vi.spyOn(driver, "put").mockImplementation((...all) => {
+      most = Math.max(most, ++inFlight);
+      return put(...all).finally(() => inFlight--);
+    });
+    expect(await restore({ bucket: "notes", into: "copy" })).toMatchObject({ written: keys.length });
+    expect(most).toBeGreaterThan(given.most / 2);
+    expect(most).toBeLessThanOrEqual(given.most);
+  },
+);
