@@ -77,7 +77,9 @@ class Devices {
     }
     await work();
     const grown = [...this.#bytesBefore].map(async ([page, before]) => (await tabs.memoryBytes(page)) - before);
-    return { ms, bytes: sum(await Promise.all(grown)) };
+    const bytes = sum(await Promise.all(grown));
+    await reader.evaluate(() => featurePage.check());
+    return { ms, bytes };
   }
 }
 

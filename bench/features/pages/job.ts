@@ -60,12 +60,12 @@ function callsOf<Link>(library: Library<Link>, jobs: Readonly<Record<string, Job
       calls.read();
       return at;
     },
-    /** Resolves with the time at which the page showed its result, and rejects if that result is wrong. */
-    async shownAt(): Promise<number> {
-      const { shown, at } = await reading;
+    shownAt: async (): Promise<number> => (await reading).at,
+    /** Rejects if the page has shown a wrong result. */
+    async check(): Promise<void> {
+      const { shown } = await reading;
       const actual = job.examine ? await job.examine(link, shown) : shown;
       if (canonical(actual) !== canonical(job.expected(size))) throw new Error("The page shows a wrong result.");
-      return at;
     },
   };
   return calls;
