@@ -178,7 +178,7 @@ test.each([
     const keys = Array.from({ length: 70 }, (_, i) => `note ${i}`);
     await during(notes().putMany(keys.map((key) => [key, "x".repeat(given.bytes)] as const)));
     const restore = await backUp();
-    const [host] = Reflect.get(store(), INTERNALS) as StoreInternals;
+    const [host] = (store() as unknown as { readonly [INTERNALS]: StoreInternals })[INTERNALS];
     const driver = host.driver();
     const put = driver.put.bind(driver);
     let [inFlight, most] = [0, 0];
