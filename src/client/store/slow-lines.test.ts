@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { Prng } from "../../base/prng.ts";
 import * as Y from "yjs";
 import { files } from "../../files.ts";
 import { blobOf, printOf } from "../files/testing/file-world.ts";
@@ -11,7 +12,9 @@ import { TabringProvider } from "../../yjs.ts";
 const KINDS = ["light client", "guest", "member"] as const;
 const MB = 1_000_000;
 const ROLE = { read: ["/"], write: ["/"], limits: { bytesPerSecond: 2 ** 26, valueBytes: 2 ** 20 } };
-const textOf = (bytes: number) => "x".repeat(bytes);
+const prng = Prng.fromNumber(1);
+/** Each text is new, because a link sends a value that resembles an earlier one as a short patch. */
+const textOf = (bytes: number) => prng.hex(bytes / 2);
 
 // WebCrypto hashes on another thread, and virtual time would run on meanwhile.
 beforeEach(() => {

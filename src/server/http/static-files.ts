@@ -12,7 +12,7 @@ const NO_FILE: ReadonlySet<string> = new Set(["ELOOP", "ENAMETOOLONG", "ENOENT",
 
 /** Matches the path of a file in a data folder, whichever server the folder belongs to. */
 export const DATA_FILE =
-  /[/\\]tabring\.(db|log|lock|(new\.)?pem|key|identity|address|invite|dynamodb|clock|copy|guests|history)\b/i;
+  /[/\\]tabring\.(db|log|lock|(new\.)?pem|key|identity|address|invite|dynamodb|clock|copy|guests|history|mailbox|options)\b/i;
 /** Matches a path with a hidden segment, such as `.env` or `.git`. */
 const HIDDEN = /(^|[/\\])\.(?!well-known[/\\])/;
 

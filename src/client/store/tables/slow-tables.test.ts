@@ -1,6 +1,7 @@
 /** Tables over a slow line, in virtual time. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import { Prng } from "../../../base/prng.ts";
 import { sampleOf } from "../../../base/testing/sample.ts";
 import { SplitSeeds } from "../../../core/tables/partitions/split-seeds.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
@@ -10,10 +11,13 @@ import { archiveOf } from "../backup/testing/archives.ts";
 import { TableCluster, stockOf } from "./testing/table-cluster.ts";
 
 const TITLE = "x".repeat(200_000);
+const random = Prng.fromNumber(1);
+/** A link sends a value that resembles an earlier one as a short patch. */
+const newTitle = (length = TITLE.length): string => random.hex(length / 2);
 
 async function filled(size: number, books: number): Promise<TableCluster> {
   const cluster = await TableCluster.stocked(size);
-  for (let i = 0; i < books; i++) await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: TITLE }));
+  for (let i = 0; i < books; i++) await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: newTitle() }));
   return cluster;
 }
 
@@ -37,11 +41,12 @@ test("a light client writes and scans large items, and only its own timeout is f
   const cluster = await filled(3, 3);
   const stock = stockOf(await cluster.open(4, true));
   const line = throttle(cluster, 4, 200);
-  await cluster.run(stock.put({ isbn: "new", title: TITLE }));
+  await cluster.run(stock.put({ isbn: "new", title: newTitle() }));
   expect(line.up.bytes).toBeLessThan(1.2 * TITLE.length);
   const before = line.down.bytes;
   expect((await cluster.run(stock.scan())).items).toHaveLength(4);
   expect(line.down.bytes - before).toBeLessThan(1.2 * 4 * TITLE.length);
+  for (const isbn of ["0", "1", "2"]) await cluster.run(cluster.stock(1).put({ isbn, title: newTitle() }));
   const startedAt = cluster.clock.time;
   await cluster.failure(stock.scan({ timeoutMs: 3_000 }));
   expect(cluster.clock.time - startedAt).toBeLessThan(3_500);
@@ -65,7 +70,7 @@ test("a guest reads a large item over a slow line once", async () => {
   await cluster.run(cluster.at(1).setRole("reader", { tables: { read: ["stock"] } }));
   const guest = await cluster.guest(9, await cluster.run(cluster.at(1).grant({ role: "reader", expiresMs: 600_000 })));
   const line = cluster.hub.throttle(guest.status.node, { kbps: 100 }, cluster.clock);
-  expect((await cluster.run(stockOf(guest).get({ isbn: "0" }))).item?.title).toBe(TITLE);
+  expect((await cluster.run(stockOf(guest).get({ isbn: "0" }))).item?.title).toHaveLength(TITLE.length);
   expect(line.down.bytes).toBeLessThan(1.2 * TITLE.length);
 });
 
@@ -86,7 +91,7 @@ test("a split outlasts its time limit on slow lines, but a routed call keeps its
   const define = (max: number) =>
     cluster.run(cluster.at(1).setTable("stock", { partition: "isbn", partitions: { splitAtBytes: 100_000, max } }));
   await define(1);
-  for (let i = 0; i < 8; i++) await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: TITLE }));
+  for (let i = 0; i < 8; i++) await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: newTitle() }));
   await cluster.clock.pass(5_000);
   const lines = [1, 2, 3].map((n) => throttle(cluster, n, 250));
   await define(2);
@@ -95,7 +100,7 @@ test("a split outlasts its time limit on slow lines, but a routed call keeps its
   // Half of the items move, to two other voters.
   expect(lines.reduce((sum, { down }) => sum + down.bytes, 0)).toBeLessThan(1.1 * 2 * 4 * TITLE.length);
   const startedAt = cluster.clock.time;
-  const error = await cluster.failure(cluster.stock(2).put({ isbn: "0", title: TITLE }, { timeoutMs: 2_000 }));
+  const error = await cluster.failure(cluster.stock(2).put({ isbn: "0", title: newTitle() }, { timeoutMs: 2_000 }));
   expect(error).toMatchObject({ mayTakeEffect: true });
   expect(cluster.clock.time - startedAt).toBeLessThan(2_500);
 });
@@ -105,8 +110,7 @@ async function writesDuringSplit(cluster: TableCluster, size: number, items = 50
   const define = (max: number) =>
     cluster.run(cluster.at(1).setTable("stock", { partition: "isbn", partitions: { splitAtBytes: 100_000, max } }));
   await define(1);
-  for (let i = 0; i < items; i++)
-    await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: TITLE.slice(100_000) }));
+  for (let i = 0; i < items; i++) await cluster.run(cluster.stock(1).put({ isbn: `${i}`, title: newTitle(100_000) }));
   await cluster.clock.pass(5_000);
   for (let n = 1; n <= size; n++) throttle(cluster, n, 1_000);
   await define(2);
