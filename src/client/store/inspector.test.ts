@@ -5,6 +5,7 @@ import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import type { ObservedEffect } from "../../core/protocol/observed-effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import { MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 
@@ -133,4 +134,19 @@ test("a muted node is marked down until it is healed, and `heal` does not end me
     "up",
     "up",
   ]);
+});
+
+test("recordsOf has a write that the node has traced, although a slow disk has not stored it yet", async () => {
+  const { clock } = (cluster = new MemoryCluster());
+  const storage = new MemoryStorage();
+  cluster.storageOf = () => storage;
+  const store = await cluster.open(1);
+  const commit = storage.commit.bind(storage);
+  storage.commit = (...given) => new Promise<void>((resolve) => clock.after(500, resolve)).then(() => commit(...given));
+  const minted = Promise.withResolvers<void>();
+  store.on("trace", ({ note }) => note.what === "minted" && minted.resolve());
+  const putting = store.put("carts/ada", text("one book"));
+  const { record } = await clock.during(minted.promise.then(() => store.inspector.recordsOf("carts/ada")));
+  expect(record?.set.siblings).toHaveLength(1);
+  await clock.during(putting);
 });

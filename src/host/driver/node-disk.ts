@@ -225,7 +225,9 @@ export class NodeDisk {
   }
 
   async recordsOf(key: Key): Promise<DiskRecords> {
-    return (await inspecting()).recordsOf(this.#storage, key, decoded);
+    // A trace event precedes its store, and a tool that reacts to the event must not get the earlier record.
+    const [code] = await Promise.all([inspecting(), this.#storage.committed()]);
+    return code.recordsOf(this.#storage, key, decoded);
   }
 
   async close(): Promise<void> {
