@@ -137,16 +137,15 @@ test("a muted node is marked down until it is healed, and `heal` does not end me
 });
 
 test("recordsOf has a write that the node has traced, although a slow disk has not stored it yet", async () => {
-  const { clock } = (cluster = new MemoryCluster());
+  const { clock } = (cluster = new MemoryCluster("test"));
   const storage = new MemoryStorage();
   cluster.storageOf = () => storage;
   const store = await cluster.open(1);
   const commit = storage.commit.bind(storage);
   storage.commit = (...given) => new Promise<void>((resolve) => clock.after(500, resolve)).then(() => commit(...given));
-  const minted = Promise.withResolvers<void>();
-  store.on("trace", ({ note }) => note.what === "minted" && minted.resolve());
+  const minted = new Promise<void>((resolve) => store.on("trace", ({ note }) => note.what === "minted" && resolve()));
   const putting = store.put("carts/ada", text("one book"));
-  const { record } = await clock.during(minted.promise.then(() => store.inspector.recordsOf("carts/ada")));
+  const { record } = await clock.during(minted.then(() => store.inspector.recordsOf("carts/ada")));
   storage.commit = commit;
   await clock.during(putting);
   await clock.pass(1_000);
