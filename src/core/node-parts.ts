@@ -531,6 +531,7 @@ export class NodeParts {
     this.copies = new Copies(env, this.forest, this.replica, budget, newPull, {
       isStarted: () => host.phase() !== "starting",
       isSettled: () => host.phase() === "member",
+      requests: () => this.requests.size,
       released: () => this.release.onStarted(),
       stray: (partition) => this.release.onStray(partition),
       kept: (request, isStored) => env.emit({ kind: "answer", request, what: { kind: "copied", isStored } }),

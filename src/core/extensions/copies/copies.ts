@@ -47,6 +47,8 @@ const CALM_STORES = { perSecond: 20, burst: 64 };
 /** A busy node sends its writes together, so that they share a frame and a transaction. Rounds fetch any excess. */
 const BATCH_MS: Millis = 500;
 const BATCH_MAX = { records: 128, bytes: 131_072 };
+/** With more requests in flight, even batches would slow those down, and the rounds fetch all of the node's writes. */
+const OVERLOAD_REQUESTS = 16;
 
 interface Peer {
   state: "idle" | "comparing" | "differing" | "pulling";
@@ -84,6 +86,8 @@ export interface CopiesActions {
   isStarted(): boolean;
   /** Whether this node has all partitions that it owns. */
   isSettled(): boolean;
+  /** The number of gets and puts in flight at this node. */
+  requests(): number;
   /** This node has stopped keeping copies, so it must hand them to their owners and drop them. */
   released(): void;
   /** The same for one copy that has been stored since. */
@@ -236,12 +240,10 @@ export class Copies {
   onChanged(key: Key, before: DvvSet | undefined, after: DvvSet | undefined): void {
     if (this.#env.config.copyBytesMax === 0) return;
     this.budget.onChanged(key, before, after);
-    const { now, ring } = this.#env;
+    const { now } = this.#env;
     if (now - this.#changedAt > QUIET_MS) this.#changingSince = now;
     this.#changedAt = now;
-    // A member that closes without the latest writes is awaited, so a small ring always sends them at once.
-    const isLarge = ring !== undefined && this.#peers.size >= 2 * ring.view.parameters.n;
-    if (isLarge && !this.#stores.tryTake(1, now)) this.#busyUntil = now + QUIET_MS;
+    if (this.#isLarge && !this.#stores.tryTake(1, now)) this.#busyUntil = now + QUIET_MS;
     if (this.isWhole && this.#peers.size > 0) this.wake(QUIET_MS);
   }
 
@@ -251,13 +253,13 @@ export class Copies {
     if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
     // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
     const bytes = recordBytes(set);
-    const isSmall = bytes <= LARGE_BYTES;
+    const isSent = bytes <= LARGE_BYTES && !(this.#isLarge && this.#node.requests() > OVERLOAD_REQUESTS);
     const isBusy = this.#env.now < this.#busyUntil;
-    if (isSmall && !isBusy) return this.#sendNews(key, set);
+    if (isSent && !isBusy) return this.#sendNews(key, set);
     // The notice leaves at once, because a peer must not believe that it has all of this node's writes.
     for (const [node, peer] of this.#copyHolders(key))
       peer.isNotified ||= this.#env.send(node, { kind: "copy-news", key, set: undefined }, "foreground");
-    if (!isSmall || this.#batch.size >= BATCH_MAX.records || this.#batchBytes >= BATCH_MAX.bytes) return;
+    if (!isSent || this.#batch.size >= BATCH_MAX.records || this.#batchBytes >= BATCH_MAX.bytes) return;
     if (this.#batch.size === 0) this.#batchAt = this.#env.now + BATCH_MS;
     this.#batchBytes += bytes;
     this.#batch.set(key, set);
@@ -334,6 +336,11 @@ export class Copies {
     if (roots === undefined) this.#succeed(from, peer, peer.offered);
     else Object.assign(peer, { state: "differing", roots });
     this.review();
+  }
+
+  /** A member that closes without the latest writes is awaited, so a smaller ring always sends them at once. */
+  get #isLarge(): boolean {
+    return this.#peers.size >= 2 * (this.#env.ring?.view.parameters.n ?? Infinity);
   }
 
   get #hasBacklog(): boolean {
