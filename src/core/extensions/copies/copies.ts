@@ -47,7 +47,7 @@ const CALM_STORES = { perSecond: 20, burst: 64 };
 /** A busy node sends its writes together, so that they share a frame and a transaction. Rounds fetch any excess. */
 const BATCH_MS: Millis = 500;
 const BATCH_MAX = { records: 128, bytes: 131_072 };
-/** With more requests in flight, even batches would slow those down, and the rounds fetch all of the node's writes. */
+/** With more requests in flight, a node holds its batch back, because even that would slow the requests down. */
 const OVERLOAD_REQUESTS = 16;
 
 interface Peer {
@@ -253,8 +253,8 @@ export class Copies {
     if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
     // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
     const bytes = recordBytes(set);
-    const isSent = bytes <= LARGE_BYTES && !(this.#isLarge && this.#node.requests() > OVERLOAD_REQUESTS);
-    const isBusy = this.#env.now < this.#busyUntil;
+    const isSent = bytes <= LARGE_BYTES;
+    const isBusy = this.#env.now < this.#busyUntil || this.#isOverloaded;
     if (isSent && !isBusy) return this.#sendNews(key, set);
     // The notice leaves at once, because a peer must not believe that it has all of this node's writes.
     for (const [node, peer] of this.#copyHolders(key))
@@ -280,6 +280,7 @@ export class Copies {
 
   #reviewBatch(): void {
     if (this.#batch.size === 0) return;
+    if (this.#env.now >= this.#batchAt && this.#isOverloaded) this.#batchAt = this.#env.now + BATCH_MS;
     if (this.#env.now < this.#batchAt) return this.wake(this.#batchAt - this.#env.now);
     for (const [key, set] of this.#batch) this.#sendNews(key, set);
     this.#batch.clear();
@@ -341,6 +342,10 @@ export class Copies {
   /** A member that closes without the latest writes is awaited, so a smaller ring always sends them at once. */
   get #isLarge(): boolean {
     return this.#peers.size >= 2 * (this.#env.ring?.view.parameters.n ?? Infinity);
+  }
+
+  get #isOverloaded(): boolean {
+    return this.#isLarge && this.#node.requests() > OVERLOAD_REQUESTS;
   }
 
   get #hasBacklog(): boolean {
