@@ -7,8 +7,8 @@
  * same dot: the next one after those that the context covers.
  *
  * A clock entry (actor, n) claims all of the actor's first n dots. An actor is therefore reused only if the context of
- * the next put covers its last dot; otherwise the put gets a new actor. Actors are never stored, because a restored
- * disk would reuse their dots. A restart therefore begins with new ones, unless the previous instance has handed its
+ * the next put covers its last dot; otherwise the put gets a new actor. No disk keeps the actors, because a restored
+ * one would reuse their dots. A restart therefore begins with new ones, unless the previous instance has handed its
  * own to this one alone (`bequest`). On a long clock, the coordinator replaces a new actor with a lent one
  * (`lent-actors.ts`). That costs a round trip for each put, so a node that keeps writing a key stops borrowing.
  *

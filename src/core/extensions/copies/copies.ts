@@ -40,7 +40,7 @@ const SLOW_REPAIR_FIRST_MS: Millis = 120_000;
 /** The delay after a round that has failed doubles up to this. */
 const AGAIN_MS_MAX: Millis = 30_000;
 /**
- * A node in a ring of more than 2 N is busy while it stores more records than this. Its own requests are no measure,
+ * A node in a ring of more than 2 N is busy while it stores more records than this. Requests in flight alone miss this,
  * because a load that is spread over the ring leaves each node few of those.
  */
 const CALM_STORES = { perSecond: 20, burst: 64 };
@@ -253,13 +253,13 @@ export class Copies {
     if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
     // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
     const bytes = recordBytes(set);
-    const isSent = bytes <= LARGE_BYTES;
+    const isSmall = bytes <= LARGE_BYTES;
     const isBusy = this.#env.now < this.#busyUntil || this.#isOverloaded;
-    if (isSent && !isBusy) return this.#sendNews(key, set);
+    if (isSmall && !isBusy) return this.#sendNews(key, set);
     // The notice leaves at once, because a peer must not believe that it has all of this node's writes.
     for (const [node, peer] of this.#copyHolders(key))
       peer.isNotified ||= this.#env.send(node, { kind: "copy-news", key, set: undefined }, "foreground");
-    if (!isSent || this.#batch.size >= BATCH_MAX.records || this.#batchBytes >= BATCH_MAX.bytes) return;
+    if (!isSmall || this.#batch.size >= BATCH_MAX.records || this.#batchBytes >= BATCH_MAX.bytes) return;
     if (this.#batch.size === 0) this.#batchAt = this.#env.now + BATCH_MS;
     this.#batchBytes += bytes;
     this.#batch.set(key, set);
