@@ -112,7 +112,8 @@ export class BucketWrite<Value> {
     if (earlierCalls !== undefined) await earlierCalls;
     // A guest may have lost its right while the call waited for its turn.
     host.guest()?.assertAllowed("write", address);
-    const earlier = isNamed ? call.earlier?.(address, await steps.look(address, steps.halved(asked))) : undefined;
+    const mayBeRetry = isNamed && call.mayBeRetry?.(address) !== false;
+    const earlier = mayBeRetry ? call.earlier?.(address, await steps.look(address, steps.halved(asked))) : undefined;
     if (earlier !== undefined) {
       await sender.calls.withdraw([draft]);
       if (!("options" in earlier)) return { outcome: earlier };

@@ -130,6 +130,43 @@ test("a tab remembers its ids after their writes were replaced, and a retry does
   expect((await bob.bucket("b", counter()).get("count")).value?.total).toBe(6);
 });
 
+test.each([
+  ["itself", "online", 0],
+  ["another tab", "online", 1],
+  ["itself", "offline", 0],
+])("a retried put changes nothing once %s has replaced it, %s", async (_, state, writer) => {
+  const cluster = await open();
+  const [ada, later] = [cluster.stores[0]!, cluster.stores[writer]!.bucket("b")];
+  if (state === "offline") {
+    cluster.cut([0]);
+    await cluster.pass(20_000);
+  }
+  await put(1)(ada, "key");
+  await later.get("key");
+  await later.put("key", 7);
+  await ada.bucket("b").get("key");
+  await put(1)(ada, "key");
+  await expect(put(2)(ada, "key")).rejects.toThrow(OperationReusedError);
+  cluster.heal();
+  await cluster.pass(30_000);
+  expect((await cluster.stores[2]!.bucket("b").get("key")).values).toEqual([7]);
+});
+
+test("the retry of a put with an unknown outcome spares what was written since", async () => {
+  const cluster = await open();
+  const [ada, bob] = cluster.stores.map((store) => store.bucket("b", { offline: "fail" }));
+  cluster.cut([0]);
+  await cluster.pass(20_000);
+  await expect(ada!.put("key", 1, once)).rejects.toMatchObject({ mayTakeEffect: true });
+  cluster.heal();
+  await cluster.pass(30_000);
+  await bob!.get("key");
+  await bob!.put("key", 7);
+  await ada!.get("key");
+  await ada!.put("key", 1, once);
+  expect((await bob!.get("key")).values).toContain(7);
+});
+
 test("a tab distinguishes updates that captured different values, and accepts an impure retry", async () => {
   const [store] = (await open(1)).stores as [Store];
   const plus = (by: number) => update((n: number = 0) => n + by);

@@ -61,6 +61,13 @@ export interface UpdateAttempt {
   result?: BucketPutResult;
 }
 
+/** A bucket's put or delete that has succeeded. */
+export interface Written {
+  readonly use: Use;
+  /** The clock of its result, which every record that has replaced it descends from. */
+  readonly clock: Clock;
+}
+
 export interface OperationHost extends Clocks {
   ids(): OperationIds;
   firstOwner(key: Key): NodeId;
@@ -98,7 +105,7 @@ function useOf({ value, at }: Pick<Sibling, "value" | "at">): Use {
 }
 
 /** A retry either repeats `expiresMs`, which moves the expiry time, or shortens it to keep the same expiry time. */
-function isRetry(first: Use, second: Use, toleranceMs: Millis): boolean {
+export function isRetry(first: Use, second: Use, toleranceMs: Millis = OWN_CLOCK_MS): boolean {
   if (first.what !== second.what) return false;
   if (first.expiresAt === undefined || second.expiresAt === undefined) return first.expiresAt === second.expiresAt;
   const movedMs = second.expiresAt - first.expiresAt;
@@ -110,6 +117,7 @@ export class OperationUses {
   /** By id and key. */
   readonly #uses = new BoundedMap<string, Use>(USES_MAX);
   readonly #updates = new BoundedMap<string, UpdateAttempt>(UPDATES_MAX);
+  readonly #puts = new BoundedMap<string, Written>(USES_MAX);
   /** For each key with a put that is waiting for its read: settles when the key's last queued put has been sent. */
   readonly #unsent = new Map<Key, Promise<unknown>>();
 
@@ -120,7 +128,7 @@ export class OperationUses {
   /** Throws if this store has used the id for a different write of the key. Returns whether the write is a retry. */
   check(key: Key, operation: string, use: Use): boolean {
     const first = this.#uses.get(operation + key);
-    if (first !== undefined && !isRetry(first, use, OWN_CLOCK_MS)) throw new OperationReusedError(operation);
+    if (first !== undefined && !isRetry(first, use)) throw new OperationReusedError(operation);
     return first !== undefined;
   }
 
@@ -139,6 +147,14 @@ export class OperationUses {
   /** The context of this store's earlier put or delete with the id. */
   contextOf(key: Key, operation: string): Clock | undefined {
     return this.#uses.get(operation + key)?.context;
+  }
+
+  putOf(key: Key, operation: string): Written | undefined {
+    return this.#puts.get(operation + key);
+  }
+
+  onPut(key: Key, operation: string, written: Written): void {
+    this.#puts.set(operation + key, written);
   }
 
   updateOf(key: Key, operation: string): UpdateAttempt | undefined {

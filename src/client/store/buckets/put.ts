@@ -6,16 +6,28 @@
  * the key never replaces a hidden value that it has not got.
  */
 
+import type { BucketPutResult } from "../../api.ts";
+import { OperationReusedError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
-import { type Clock, type Sibling, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
+import { type Clock, type Sibling, descends, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
 import { parseOperation } from "../../../host/driver/request.ts";
+import type { Looked } from "../../offline/device-reads.ts";
 import type { Terms } from "../../offline/draft.ts";
 import { dotOf } from "../../offline/outbox-row.ts";
 import { type CallTime, ageOf, elapsedSince } from "../../values/call-order.ts";
 import { FIRST_GUESS, type Version, clockWithout, dateToOutrank, unseenBy } from "../../values/version-order.ts";
 import type { KeyForms } from "./key-forms.ts";
+import { type Use, fingerprintOf, isRetry, useNow } from "./operation-uses.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
-import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, contextOf } from "./write-call.ts";
+import {
+  type BucketSteps,
+  type Found,
+  type Plan,
+  type WriteCall,
+  clockOf,
+  contextOf,
+  resultWithoutWrite,
+} from "./write-call.ts";
 
 /** The key of a larger value is read first, because a rejected write has to be sent again. */
 const PRESUMED_BYTES_MAX = 4_096;
@@ -120,7 +132,7 @@ export class Put<Value> implements WriteCall {
       if (found.report && value) overwriting[found.clock.length > 0 ? "add" : "delete"](this.#steps);
     }
     // A retry must not remove what others have written since its first attempt.
-    const clock = (this.#deletesAll && host.operations.contextOf(address, asked.operation)) || known.clock;
+    const clock = (asked.isCallersId && host.operations.contextOf(address, asked.operation)) || known.clock;
     // Where values are merged, a delete of a key that the device does not know must find the key's versions later.
     const isBlind =
       this.#deletesAll && (found.standing ?? "known") !== "known" && !versions.showsNewest && !versions.lastWriteWins;
@@ -131,6 +143,37 @@ export class Put<Value> implements WriteCall {
     const context = clock.length === 0 && found.standing ? undefined : contextOf(host, address, clock);
     const laterThan = dateToOutrank(known.hidden ?? []);
     return { value, options: { ...asked, operation, context, conditions, laterThan, ...policy } };
+  }
+
+  mayBeRetry(address: Key): boolean {
+    return this.#steps.host.operations.putOf(address, this.#asked.operation) !== undefined;
+  }
+
+  /** No node remembers the id of a version that has been replaced, so sending it again would undo the later write. */
+  earlier(address: Key, got: Looked): BucketPutResult | undefined {
+    const { operation } = this.#asked;
+    const first = this.#steps.host.operations.putOf(address, operation);
+    // The record lacks the earlier write if a member has refused it since, or if a restore has taken it back.
+    if (first === undefined || !descends(got.clock, first.clock)) return undefined;
+    if (got.siblings.some((one) => one.operation === operation)) return undefined;
+    if (!isRetry(first.use, this.#useOf(address))) throw new OperationReusedError(this.#given.operation!);
+    return resultWithoutWrite(got);
+  }
+
+  record(address: Key, writing: Promise<BucketPutResult>): Promise<BucketPutResult> {
+    if (this.#given.operation === undefined) return writing;
+    const use = this.#useOf(address);
+    return writing.then((result) => {
+      const clock = clockOf(address, result.context);
+      this.#steps.host.operations.onPut(address, this.#asked.operation, { use, clock });
+      return result;
+    });
+  }
+
+  #useOf(address: Key): Use {
+    const { host, sealed } = this.#steps;
+    const plain = this.#plain;
+    return useNow(host, plain === null ? "delete" : `put ${fingerprintOf(sealed(address, plain))}`, this.#given);
   }
 
   /** A write that follows a doubtful miss, or replaces a guess, is a guess too. */

@@ -34,6 +34,8 @@ export interface WriteCall {
   termsOf(address: Key): Terms;
   /** Returns undefined, or throws, if the call would not write. Returns the same write for the same record. */
   plan(address: Key, found: Found, loan?: Dot): Plan | undefined;
+  /** False if `earlier` would find nothing, which saves its read. */
+  mayBeRetry?(address: Key): boolean;
   /** For a call with an operation id: an earlier attempt's write, which is to be sent again, or its result. */
   earlier?(address: Key, got: Looked): Plan | BucketPutResult | undefined;
   /** Waits for the write of the last plan, and remembers the caller's operation id. */
