@@ -227,6 +227,7 @@ export class NodeParts {
     this.pageServer = new PartitionReadServer(env, this.history, {
       answersFor: (partition) => this.eligibility.answersFor(partition),
       hasRecordsOutsideQuorum: (partition) => this.interimCopies.isOutsideQuorum(partition),
+      mayHaveHints: () => host.phase() === "starting" || this.hints.size > 0,
       isLight: (peer) => this.detector.isLight(peer),
       reply: (to, page, epoch) => {
         if (to === env.self) host.ownPage(this.fence.outgoing(to, page)!);

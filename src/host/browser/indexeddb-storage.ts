@@ -563,6 +563,16 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
+    // Small records are in pages, so most nodes have no rows, and an export or a copy scans every partition.
+    // The filter of a read-only storage misses what the database's own tab writes.
+    if (store !== "records" || this.#options.isReadOnly === true) return this.#scan(store, range);
+    if (this.#state === "open" && this.#records.isEmpty) return { entries: [], done: true };
+    const page = await this.#scan(store, range);
+    if (page.entries.length === 0) this.#records.onMiss();
+    return page;
+  }
+
+  #scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
     return this.#perform("scanning", { stores: [store], mode: "readonly" }, async (transaction) => {
       const entries: [string, Uint8Array][] = [];
       if (range.after >= range.before) return { entries, done: true };

@@ -22,6 +22,22 @@ test.each([0, 5, PAGE_KEYS, 2 * PAGE_KEYS + 1])("none of %i stored keys is ever 
   expect(keysOf(1_000, " new").filter((key) => !filter.lacks(key))).toEqual([]);
 });
 
+test("after enough empty scans, IndexedDB is not scanned until it has a record", async () => {
+  const storage = new IndexedDbStorage({ databaseName: "tabring/scanned" });
+  const range = { after: "", before: "z", countMax: 10, bytesMax: 1_000 };
+  await storage.open();
+  for (let i = 0; i <= MISSES_PER_PAGE; i++) await storage.scan("records", range);
+
+  const scans = vi.spyOn(IDBObjectStore.prototype, "getAll");
+  expect(await storage.scan("records", range)).toEqual({ entries: [], done: true });
+  expect(scans).not.toHaveBeenCalled();
+  scans.mockRestore();
+  const value = Uint8Array.of(1);
+  await storage.commit([{ store: "records", key: "new", value }], "relaxed");
+  expect(await storage.scan("records", range)).toEqual({ entries: [["new", value]], done: true });
+  await storage.close();
+});
+
 test("after enough misses, IndexedDB is read only for records that exist, old or new", async () => {
   const value = Uint8Array.of(1);
   const records = (...keys: string[]) => keys.map((key) => ({ store: "records", key, value }) as const);

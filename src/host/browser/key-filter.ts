@@ -41,7 +41,12 @@ export class KeyFilter {
     return bits === undefined || bitsOf(key).some((bit) => !(bits[bit >> 3]! & (1 << (bit & 7))));
   }
 
-  /** Called when a read finds nothing. */
+  /** True only if the store has no key at all. */
+  get isEmpty(): boolean {
+    return this.#listedTo === undefined && this.#bits === undefined;
+  }
+
+  /** Called when a read or a scan finds nothing. */
   onMiss(): void {
     if (this.#listedTo === undefined || ++this.#misses !== MISSES_PER_PAGE) return;
     this.#list(this.#listedTo, PAGE_KEYS).then(

@@ -6,7 +6,7 @@
  * Without a keeping server, the archive also has every member's copies and what the page shows (`device-records.ts`).
  * A gap then does not stop the export, because the absent members may stay away for days. The archive records it.
  *
- * Limits: PARTS_AHEAD partitions in memory, with one page each.
+ * Limits: PARTS_AHEAD partitions in memory, or more if they are small (`partitionsAhead`), with one page each.
  */
 
 import type { ArchiveVerdict, ExportOptions, Store } from "../../api.ts";
@@ -30,7 +30,7 @@ import { COVERS_NOTHING, verdictOf } from "./archive-gaps.ts";
 import { tableCode } from "./archive-source.ts";
 import { exportedRoles, missingRoles } from "./archived-roles.ts";
 import { exportedSettings } from "./archived-settings.ts";
-import { PART_TIMEOUT_MS } from "./bulk-work.ts";
+import { PART_TIMEOUT_MS, partitionsAhead } from "./bulk-work.ts";
 import { DeviceRecords, type Page } from "./device-records.ts";
 import { entriesOf, partialKeysIn } from "./large-keys.ts";
 import { type TablesGap, hasHeardOfTables, mayHaveTables } from "./table-signs.ts";
@@ -118,8 +118,10 @@ export async function* exportArchive(
     const head = { protocol: PROTOCOL_VERSION, cluster, parameters, exporter: node, beganAt, prefix };
     yield writer.head(head, tables.length > 0 ? 2 : 1);
     for (const table of tables.splice(0)) yield* writer.table(table);
+    const tableBytes = writer.bytes;
     for (let partition = 0; partition < partitions; partition++) {
-      for (let next = partition + ahead.length; ahead.length < PARTS_AHEAD && next < partitions; next++)
+      const wanted = Math.max(PARTS_AHEAD, partitionsAhead(partition, writer.bytes - tableBytes));
+      for (let next = partition + ahead.length; ahead.length < wanted && next < partitions; next++)
         ahead.push(begin(next));
       const { pages, first, wasInDoubt, awaited } = ahead[0]!;
       options.signal?.throwIfAborted();

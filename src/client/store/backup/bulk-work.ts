@@ -13,6 +13,16 @@ const RECORD_BYTES = 200;
 export const bytesOf = ({ key, set }: ArchiveRecord): number =>
   set.siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), RECORD_BYTES + key.length);
 
+const AHEAD = { partitions: 16, bytes: 524_288 };
+
+/**
+ * How many partitions to read at once, after `count` of them have had `bytes` in all. Each takes several round trips
+ * even if it is empty, so small ones are read many at a time. Keys are hashed, so the first ones predict the others.
+ */
+export function partitionsAhead(count: number, bytes: number): number {
+  return Math.max(1, Math.min(2 * count, AHEAD.partitions, Math.floor((AHEAD.bytes * count) / Math.max(1, bytes))));
+}
+
 /** Merges what several replicas returned for a key into one record. */
 export function mergedByKey(records: readonly ArchiveRecord[]): ArchiveRecord[] {
   const merged = new Map<Key, DvvSet>();

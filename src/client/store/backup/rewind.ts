@@ -5,11 +5,11 @@
  * The first pass only reads, so nothing is written if the history does not cover that time or too few members reply.
  * Keys that already have their old values are skipped, so a second run completes an interrupted rewind.
  *
- * Limits: one partition of the bucket and its history in memory, or all of it for Yjs documents, and WRITE_CONCURRENCY
- * concurrent key writes.
+ * Limits: one partition of the bucket and its history in memory, several if they are small, or all of it for Yjs
+ * documents, and WRITE_CONCURRENCY concurrent key writes.
  */
 
-import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
+import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, bytesOf, forEachConcurrently, partitionsAhead } from "./bulk-work.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
 import { isExpiry } from "../../values/version-order.ts";
 import { PartitionReader } from "../../../core/extensions/backup/partition-reader.ts";
@@ -178,9 +178,20 @@ async function* partitionsOf(
     if (light !== true || bucket.includes("/")) throw notCovered(bucket, at, undefined, NO_HISTORY);
   }
   if (!(at <= host.wall())) throw notCovered(bucket, at, undefined, "that moment is not in the past");
-  for (let partition = 0; partition < view.claims.length; partition++)
-    for (const spelling of spellingsOf(bucket))
-      yield await readPartition(host, spelling, at, partition, options.w ?? view.parameters.w, options);
+  const w = options.w ?? view.parameters.w;
+  const parts = view.claims.flatMap((_, partition) => spellingsOf(bucket).map((spelling) => ({ partition, spelling })));
+  for (let count = 0, bytes = 0; count < parts.length;) {
+    const some = parts.slice(count, count + partitionsAhead(count, bytes));
+    const reads = some.map(({ partition, spelling }) => readPartition(host, spelling, at, partition, w, options));
+    // No read outlasts the call, and the error is that of the first partition, whichever fails first.
+    await Promise.allSettled(reads);
+    for (const reading of reads) {
+      const read = await reading;
+      for (const { key, then, now } of read.states) bytes += bytesOf({ key, set: then }) + bytesOf({ key, set: now });
+      count++;
+      yield read;
+    }
+  }
 }
 
 /** The states that reset a document as a whole. Its other keys stay as they are. */

@@ -37,16 +37,19 @@ let env: StubEnvironment;
 let source: PartitionReadServer;
 let answers: Set<Partition>;
 let outside: Set<Partition>;
+let mayHaveHints: boolean;
 let given: { readonly to: NodeId; readonly page: ArchivePage; readonly epoch: Epoch }[];
 
 beforeEach(() => {
   env = new StubEnvironment(SELF, view);
   answers = new Set([0]);
   outside = new Set();
+  mayHaveHints = true;
   given = [];
   const actions = {
     answersFor: (partition: Partition) => answers.has(partition),
     hasRecordsOutsideQuorum: (partition: Partition) => outside.has(partition),
+    mayHaveHints: () => mayHaveHints,
     isLight: () => false,
     reply: (to: NodeId, page: ArchivePage, epoch: Epoch) => given.push({ to, page, epoch }),
   };
@@ -103,6 +106,18 @@ test("a page has the partition's records, goes to the requester's epoch, and say
   expect([given[0]!.to, given[0]!.epoch, source.size]).toEqual([OTHER, env.epochOf(OTHER), 0]);
   ask({ after: at(BEN) });
   expect(read([entry(at(CAT), freshWrite())]).next).toBeUndefined();
+});
+
+test("a node without hints says so without a scan, unless the quorum may lack its records", () => {
+  mayHaveHints = false;
+  ask({ store: "hints" });
+  outside.add(0);
+  ask({ store: "hints" });
+  expect(scans()).toEqual([]);
+  expect(given.map(({ page }) => page)).toMatchObject([
+    { outcome: "page", records: [], damaged: 0, next: undefined },
+    { outcome: "refused" },
+  ]);
 });
 
 test("a node with acknowledged records that the quorum may lack refuses to send its hints", () => {

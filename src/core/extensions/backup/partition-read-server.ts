@@ -36,6 +36,8 @@ export interface PartitionReadServerActions {
   answersFor(partition: Partition): boolean;
   /** Whether this node may have acknowledged records that the quorum members lack; see `interim-copies.ts`. */
   hasRecordsOutsideQuorum(partition: Partition): boolean;
+  /** False if this node knows that its disk has no hint. */
+  mayHaveHints(): boolean;
   /** Whether the peer is a light client. It has proved that it knows the secret, so it may read everything. */
   isLight(peer: NodeId): boolean;
   /** `epoch` is the requester's epoch at the time of its request. The requester may be this node. */
@@ -87,6 +89,11 @@ export class PartitionReadServer implements DiskOwner {
       this.#pages.size < PAGES_MAX;
     if (!willing) {
       this.#refuse(page);
+      return;
+    }
+    // An export asks every member for the hints of every partition, and most members have none.
+    if (asked.store === "hints" && !this.#node.mayHaveHints()) {
+      this.#reply(page, { outcome: "page", records: [], damaged: 0, next: undefined });
       return;
     }
     const { after, before } = rangeFrom(asked.after, partitionRange(asked.partition, partitions));
