@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, loadavg } from "node:os";
 import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
+import { CommandLine, FLAG, TEXT } from "../command-line.ts";
 import { HERE, ROOT, installLibraries, versionOf } from "../compare/libraries.ts";
 import { FILES, withSection } from "../docs-page.ts";
 import { Scope } from "../scope.ts";
@@ -22,27 +22,9 @@ const USAGE = `npm run bench:features -- [options]
   --write          updates bench/results.md; not with --only, --checkout or --profile
 Cases:\n${CASES.map((each) => `  ${nameOf(each)}`).join("\n")}`;
 
-function refuse(reason: string): never {
-  console.error(`${reason} Nothing was measured.\n\n${USAGE}`);
-  process.exit(2);
-}
-
-function parseCommandLine() {
-  const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
-  try {
-    const options = { only: text, checkout: text, rounds: text, profile: flag, write: flag, help: flag };
-    return parseArgs({ options }).values;
-  } catch (error) {
-    return refuse(`${(error as Error).message}.`);
-  }
-}
-
-const given = parseCommandLine();
-if (given.help) {
-  console.log(USAGE);
-  process.exit();
-}
-const [checkout, rounds, isProfiled] = [resolve(given.checkout ?? ROOT), Number(given.rounds ?? 1), !!given.profile];
+const cli = new CommandLine(USAGE);
+const given = cli.parse({ only: TEXT, checkout: TEXT, rounds: TEXT, profile: FLAG, write: FLAG });
+const [checkout, rounds, isProfiled] = [resolve(given.checkout ?? ROOT), cli.rounds(given.rounds, 1), !!given.profile];
 const chosen = (given.only ?? "")
   .toLowerCase()
   .split(",")
@@ -50,13 +32,12 @@ const chosen = (given.only ?? "")
     part,
     cases: CASES.filter((each) => nameOf(each).toLowerCase().includes(part)),
   }));
-for (const { part, cases } of chosen) if (cases.length === 0) refuse(`No case has "${part}" in its name.`);
-if (!Number.isInteger(rounds) || rounds < 1) refuse("--rounds must be a whole number, at least 1.");
+for (const { part, cases } of chosen) if (cases.length === 0) cli.refuse(`No case has "${part}" in its name.`);
 if (given.write && (given.only !== undefined || given.checkout !== undefined || isProfiled))
-  refuse("The published table has all cases of this checkout's package.");
+  cli.refuse("The published table has all cases of this checkout's package.");
 if (given.checkout === undefined && !isProfiled)
   execFileSync("npm", ["run", "--silent", "prepare"], { cwd: ROOT, stdio: ["ignore", 2, 2] });
-if (!existsSync(join(checkout, "dist/src/index.js"))) refuse(`${checkout} has no built package. Run npm ci there.`);
+if (!existsSync(join(checkout, "dist/src/index.js"))) cli.refuse(`${checkout} has no built package. Run npm ci there.`);
 if (!existsSync(join(HERE, "node_modules/y-webrtc"))) installLibraries();
 
 const scope = new Scope();

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { availableParallelism, cpus, loadavg } from "node:os";
 import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
 import { chromium } from "@playwright/test";
 import { chromiumLaunch } from "../../e2e/support/browser.ts";
+import { CommandLine, FLAG, TEXT } from "../command-line.ts";
 import { ROOT, installLibraries, versionOf } from "../compare/libraries.ts";
 import { medians } from "../figures.ts";
 import { Scope } from "../scope.ts";
@@ -27,44 +27,25 @@ Cases: ${CASES.map(({ name }) => name).join(", ")}`;
 const NAMESPACES = ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const PACKAGES = { "y-webrtc": "y-webrtc", PouchDB: "pouchdb-browser" };
 
-function refuse(reason: string): never {
-  console.error(`${reason} Nothing was measured.\n\n${USAGE}`);
-  process.exit(2);
-}
-
-function parseCommandLine() {
-  const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
-  try {
-    const options = { only: text, checkout: text, rounds: text, stun: flag, sources: flag, write: flag, help: flag };
-    return parseArgs({ options }).values;
-  } catch (error) {
-    return refuse(`${(error as Error).message}.`);
-  }
-}
-
-const given = parseCommandLine();
-if (given.help) {
-  console.log(USAGE);
-  process.exit();
-}
-const [checkout, rounds] = [resolve(given.checkout ?? ROOT), Number(given.rounds ?? 3)];
+const cli = new CommandLine(USAGE);
+const given = cli.parse({ only: TEXT, checkout: TEXT, rounds: TEXT, stun: FLAG, sources: FLAG, write: FLAG });
+const [checkout, rounds] = [resolve(given.checkout ?? ROOT), cli.rounds(given.rounds, 3)];
 const starts = given.only?.split(",") ?? [""];
 const unknown = starts.find((start) => !CASES.some(({ name }) => name.startsWith(start)));
-if (unknown !== undefined) refuse(`No case starts with "${unknown}".`);
-if (!Number.isInteger(rounds) || rounds < 1) refuse("--rounds must be a whole number, at least 1.");
-if (given.write && (given.stun || given.sources)) refuse("The manual shows the package with its default options.");
+if (unknown !== undefined) cli.refuse(`No case starts with "${unknown}".`);
+if (given.write && (given.stun || given.sources)) cli.refuse("The manual shows the package with its default options.");
 const cases = CASES.filter(({ name }) => starts.some((start) => name.startsWith(start)));
 if (given.sources && cases.some(({ name }) => /^(visits|homes|first-list)/.test(name)))
-  refuse("With --sources a page is split into dozens of files, which distorts visits, homes and first-list.");
-if (!existsSync(join(checkout, "signaling/main.ts"))) refuse(`${checkout} is not a checkout of Tabring.`);
+  cli.refuse("With --sources a page is split into dozens of files, which distorts visits, homes and first-list.");
+if (!existsSync(join(checkout, "signaling/main.ts"))) cli.refuse(`${checkout} is not a checkout of Tabring.`);
 if (process.platform !== "linux" || process.getuid?.() !== 0)
-  refuse("This benchmark creates network namespaces, so it needs Linux and root.");
+  cli.refuse("This benchmark creates network namespaces, so it needs Linux and root.");
 const missing = ["unshare", "nsenter", "ip", "sysctl", "python3", "openssl"].filter(
   (program) => spawnSync(program, ["--help"]).error !== undefined,
 );
-if (missing.length > 0) refuse(`Install ${missing.join(", ")} first.`);
+if (missing.length > 0) cli.refuse(`Install ${missing.join(", ")} first.`);
 if (spawnSync("unshare", [...NAMESPACES, "test", "-c", "/dev/net/tun"]).status !== 0)
-  refuse("This system does not allow namespaces or lacks /dev/net/tun. A container needs --privileged.");
+  cli.refuse("This system does not allow namespaces or lacks /dev/net/tun. A container needs --privileged.");
 
 const scope = new Scope();
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void scope.close().then(() => process.exit(1)));

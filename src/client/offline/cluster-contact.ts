@@ -16,7 +16,7 @@ import {
 } from "../../core/dynamo/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";
-import { type Bequest, OperationDots } from "../../core/dynamo/replica/operation-dots.ts";
+import { type LastDots, OperationDots } from "../../core/dynamo/replica/operation-dots.ts";
 import { getQuorum, writersOf } from "../../core/dynamo/requests/request-quorum.ts";
 import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import type { Contact } from "./departure.ts";
@@ -26,7 +26,7 @@ import type { NodeHost } from "./node-host.ts";
 
 interface LeftActors {
   readonly writer: string;
-  readonly dots: Bequest;
+  readonly dots: LastDots;
 }
 
 export class ClusterContact {
@@ -356,7 +356,7 @@ export class ClusterContact {
 
   /** Leaves this page's actors to the tab's next page. Any later write of this one gets a new actor. */
   leaveActors(): void {
-    const dots = this.#dots?.chooser.bequest ?? [];
+    const dots = this.#dots?.chooser.handover ?? [];
     this.#dots = undefined;
     if (dots.length > 0)
       this.#host.parts().device?.handover?.leave({ writer: this.#writer, dots } satisfies LeftActors);

@@ -10,10 +10,26 @@ import { sendFile } from "./send-file.ts";
 /** Error codes that mean that the file does not exist. */
 const NO_FILE: ReadonlySet<string> = new Set(["ELOOP", "ENAMETOOLONG", "ENOENT", "ENOTDIR"]);
 
-const DATA_NAMES =
-  "db log lock pem new[.]pem key identity address invite dynamodb clock copy guests history mailbox options";
+const DATA_NAMES = [
+  "db",
+  "log",
+  "lock",
+  "pem",
+  "new[.]pem",
+  "key",
+  "identity",
+  "address",
+  "invite",
+  "dynamodb",
+  "clock",
+  "copy",
+  "guests",
+  "history",
+  "mailbox",
+  "options",
+];
 /** Matches the path of a file in a data folder, whichever server the folder belongs to. */
-export const DATA_FILE = new RegExp(String.raw`[/\\]tabring\.(${DATA_NAMES.replaceAll(" ", "|")})\b`, "i");
+export const DATA_FILE = new RegExp(String.raw`[/\\]tabring\.(${DATA_NAMES.join("|")})\b`, "i");
 /** Matches a path with a hidden segment, such as `.env` or `.git`. */
 const HIDDEN = /(^|[/\\])\.(?!well-known[/\\])/;
 

@@ -9,7 +9,7 @@
  * A clock entry (actor, n) claims all of the actor's first n dots. An actor is therefore reused only if the context of
  * the next put covers its last dot; otherwise the put gets a new actor. No disk keeps the actors, because a restored
  * one would reuse their dots. A restart therefore begins with new ones, unless the previous instance has handed its
- * own to this one alone (`bequest`). On a long clock, the coordinator replaces a new actor with a lent one
+ * own to this one alone (`handover`). On a long clock, the coordinator replaces a new actor with a lent one
  * (`lent-actors.ts`). That costs a round trip for each put, so a node that keeps writing a key stops borrowing.
  *
  * Limits: KEYS_MAX keys, evicting the least recently written first, and SIBLINGS_MAX actors per key.
@@ -25,8 +25,8 @@ import type { ClientWrite } from "../protocol/message.ts";
 
 const KEYS_MAX = 4_096;
 /** Actors are handed on only for clocks of this length, so that most pages have nothing to hand on. */
-const CROWDED_ENTRIES = 4;
-const BEQUEST_MAX = 256;
+const LONG_CLOCK_ENTRIES = 4;
+const HANDED_ON_MAX = 256;
 /** After this many loans for one key, a node adds its own actor, up to SPARE_ENTRIES_MAX spare entries. */
 export const LOANS_MAX = 16;
 export const SPARE_ENTRIES_MAX = 1_024;
@@ -35,7 +35,7 @@ export const SPARE_ENTRIES_MAX = 1_024;
  * The last dot of each key, by the key's hash, because it may be left where no key's name should stay. If two hashes
  * collide, an actor moves to a key that has none of its dots, which is harmless.
  */
-export type Bequest = readonly (readonly [hash: number, last: Dot])[];
+export type LastDots = readonly (readonly [hash: number, last: Dot])[];
 
 export class OperationDots {
   readonly #self: NodeId;
@@ -44,7 +44,7 @@ export class OperationDots {
   readonly #last = new LatestMap<Key, readonly Dot[]>(KEYS_MAX);
   /** How often a dot was borrowed for each key, and the last such dot if its put was rejected. */
   readonly #loans = new LatestMap<Key, { readonly count: number; readonly unused?: Dot }>(KEYS_MAX);
-  readonly #crowded = new LatestMap<Key, true>(BEQUEST_MAX);
+  readonly #longClocks = new LatestMap<Key, true>(HANDED_ON_MAX);
   #inherited = new Map<number, Dot>();
 
   constructor(self: NodeId, random: Prng) {
@@ -57,18 +57,18 @@ export class OperationDots {
   }
 
   /** The actors that a successor may continue. This instance must assign no dot afterwards. */
-  get bequest(): Bequest {
-    const bequest = new Map(this.#inherited);
-    for (const key of this.#crowded.keys()) {
+  get handover(): LastDots {
+    const dots = new Map(this.#inherited);
+    for (const key of this.#longClocks.keys()) {
       const dot = this.#last.get(key)?.[0];
-      if (dot !== undefined) bequest.set(hash52(key), dot);
+      if (dot !== undefined) dots.set(hash52(key), dot);
     }
-    return [...bequest].slice(-BEQUEST_MAX);
+    return [...dots].slice(-HANDED_ON_MAX);
   }
 
-  /** Takes over a predecessor's `bequest`, which no other instance may get. */
-  inherit(bequest: Bequest): void {
-    this.#inherited = new Map(bequest);
+  /** Takes over a predecessor's `handover`, which no other instance may get. */
+  inherit(dots: LastDots): void {
+    this.#inherited = new Map(dots);
   }
 
   /** The dot of a predecessor's last put of the key, unless this instance has continued its actor. */
@@ -82,12 +82,12 @@ export class OperationDots {
     if (dot === undefined || this.#last.has(key)) return;
     this.#inherited.delete(hash52(key));
     this.#last.set(key, [dot]);
-    this.#crowded.set(key, true);
+    this.#longClocks.set(key, true);
   }
 
   /** A put of the key has got this context, possibly after its dot. */
   onContext(key: Key, context: Clock): void {
-    if (context.length >= CROWDED_ENTRIES) this.#crowded.set(key, true);
+    if (context.length >= LONG_CLOCK_ENTRIES) this.#longClocks.set(key, true);
   }
 
   /** Returns the write with an actor assigned. `policy` is the write's conflict policy in this node's view. */

@@ -3,7 +3,7 @@
  * partitions they hold. Quorums, hints and anti-entropy do not know of copies, and go by the preference list alone.
  *
  * A write's coordinator sends the record to the whole members that get it in no other way, and awaits no reply. A busy
- * one sends them in batches, because those messages would outnumber the quorum's. What a member has missed is
+ * one sends batches (`copy-batch.ts`), because those messages would outnumber the quorum's. What a member has missed is
  * found by a **round**, in which it compares the roots of all its Merkle trees with a peer's, and fetches the
  * partitions that differ (`copy-pull.ts`). A round only fetches, so it makes the peer run one too. States of a peer:
  *
@@ -13,7 +13,7 @@
  *   pulling    records are being fetched
  *
  * A round is due when a link comes up, and once this node's records have changed, so an idle cluster sends nothing.
- * Limits: one entry for each reachable member, and BATCH_MAX.
+ * Limits: one entry for each reachable member.
  */
 
 import { TokenBucket } from "../../../base/token-bucket.ts";
@@ -27,6 +27,7 @@ import type { DvvSet } from "../../dynamo/replica/dvvset.ts";
 import { recordBytes } from "../../dynamo/replica/record-size.ts";
 import type { Replica } from "../../dynamo/replica/replica.ts";
 import type { KeyedRecord } from "../follow/followed.ts";
+import { CopyBatch } from "./copy-batch.ts";
 import type { CopyBudget } from "./copy-budget.ts";
 import type { CopyPull, PullEnded } from "./copy-pull.ts";
 
@@ -44,9 +45,6 @@ const AGAIN_MS_MAX: Millis = 30_000;
  * because a load that is spread over the ring leaves each node few of those.
  */
 const CALM_STORES = { perSecond: 20, burst: 64 };
-/** A busy node sends its writes together, so that they share a frame and a transaction. Rounds fetch any excess. */
-const BATCH_MS: Millis = 500;
-const BATCH_MAX = { records: 128, bytes: 131_072 };
 /** With more requests in flight, a node holds its batch back, because even that would slow the requests down. */
 const OVERLOAD_REQUESTS = 16;
 
@@ -112,9 +110,7 @@ export class Copies {
   #changingSince: Millis = -Infinity;
   readonly #stores = new TokenBucket(CALM_STORES.perSecond, CALM_STORES.burst, 0);
   #busyUntil: Millis = -Infinity;
-  readonly #batch = new Map<Key, DvvSet>();
-  #batchAt: Millis = 0;
-  #batchBytes = 0;
+  readonly #batch = new CopyBatch();
   #wakeAt: Millis = Infinity;
 
   constructor(
@@ -139,24 +135,8 @@ export class Copies {
 
   get memory(): unknown {
     if (this.#env.config.copyBytesMax === 0) return undefined;
-    const times = [
-      this.#changedAt,
-      this.#changingSince,
-      this.#wakeAt,
-      this.#busyUntil,
-      this.#batchAt,
-      this.#stores.memory,
-    ];
-    return [
-      this.#peers,
-      this.#given,
-      this.#batch,
-      this.#batchBytes,
-      this.#was,
-      times,
-      this.budget.memory,
-      this.pull.memory,
-    ];
+    const times = [this.#changedAt, this.#changingSince, this.#wakeAt, this.#busyUntil, this.#stores.memory];
+    return [this.#peers, this.#given, this.#batch.memory, this.#was, times, this.budget.memory, this.pull.memory];
   }
 
   /** Like `CopyBudget.isWhole`, as of the last change of the ring or the budget. */
@@ -259,11 +239,9 @@ export class Copies {
     // The notice leaves at once, because a peer must not believe that it has all of this node's writes.
     for (const [node, peer] of this.#copyHolders(key))
       peer.isNotified ||= this.#env.send(node, { kind: "copy-news", key, set: undefined }, "foreground");
-    if (!isSmall || this.#batch.size >= BATCH_MAX.records || this.#batchBytes >= BATCH_MAX.bytes) return;
-    if (this.#batch.size === 0) this.#batchAt = this.#env.now + BATCH_MS;
-    this.#batchBytes += bytes;
-    this.#batch.set(key, set);
-    this.wake(this.#batchAt - this.#env.now);
+    if (!isSmall) return;
+    this.#batch.add(key, set, bytes, this.#env.now);
+    this.wake(this.#batch.dueAt - this.#env.now);
   }
 
   #sendNews(key: Key, set: DvvSet): void {
@@ -279,12 +257,10 @@ export class Copies {
   }
 
   #reviewBatch(): void {
-    if (this.#batch.size === 0) return;
-    if (this.#env.now >= this.#batchAt && this.#isOverloaded) this.#batchAt = this.#env.now + BATCH_MS;
-    if (this.#env.now < this.#batchAt) return this.wake(this.#batchAt - this.#env.now);
-    for (const [key, set] of this.#batch) this.#sendNews(key, set);
-    this.#batch.clear();
-    this.#batchBytes = 0;
+    const [batch, { now }] = [this.#batch, this.#env];
+    if (now >= batch.dueAt && this.#isOverloaded) batch.postpone(now);
+    if (now < batch.dueAt) return this.wake(batch.dueAt - now);
+    for (const [key, set] of batch.take()) this.#sendNews(key, set);
   }
 
   onNews(from: NodeId, { key, set }: CopyNews): void {
