@@ -47,20 +47,25 @@ test("every member of six has every write at once, but only its three owners ack
   expect(disks.flatMap(({ isCopy }, i) => (isCopy ? [] : nodeId(i + 1)))).toEqual(report.answered.toSorted());
 });
 
-test("in a ring of eight, most of a large import reaches the copies by a round, and not record by record", async () => {
+test.each([
+  ["of several batches reaches the copies without a fetch", 600, 4_000, false],
+  ["that exceeds the queue of batches is completed by a round", 900, 16_000, true],
+])("in a ring of eight, an import %s", async (_, count, length, isFetched) => {
   const { cluster, at, write, stored } = await ring(8);
-  const keys = numbers(600).map((n) => `k${n}`);
-  const value = "a".repeat(8_000);
-  let news = 0;
+  await cluster.clock.pass(5_000);
+  const keys = numbers(count).map((n) => `k${n}`);
+  const value = "a".repeat(length);
+  let pages = 0;
   at(8).inspector.observe({
-    stepped: (event) => void (news += Number(event.kind === "message-received" && event.message.kind === "copy-news")),
+    stepped(event) {
+      pages += Number(event.kind === "message-received" && event.message.kind === "archive-page");
+    },
     stored() {},
   });
   await write(1, keys, value);
-  await cluster.clock.pass(5_000);
+  await cluster.clock.pass(10_000);
   expect(await stored(8, keys)).toEqual(keys.map(() => value));
-  // The member holds three eighths of the keys, and would otherwise get news of the other 375.
-  expect(news).toBeLessThan(250);
+  expect(pages > 0).toBe(isFetched);
 });
 
 test("under a load that is spread over a large ring, copies arrive in batches and need no fetching", async () => {

@@ -195,8 +195,11 @@ export class Copies {
       const peer = this.#peerOf(node);
       if (peer.state === "comparing" && silentMs(this.#env, node, peer.askedAt) >= config.transferTimeoutMs)
         this.#fail(peer);
+      const calmAt = peer.hasSynced ? Math.min(this.#busyUntil, this.#changingSince + BUSY_MS_MAX) : now;
+      // Records are still arriving, so the roots are out of date, and most partitions would be fetched for nothing.
+      if (peer.state === "differing" && now < calmAt) Object.assign(peer, { state: "idle", roots: [], isAhead: true });
       if (peer.state === "differing" && this.pull.peer === undefined) this.#pullFrom(node, peer);
-      const dueAt = peer.state === "idle" ? this.#dueAt(node, peer, total) : now + TICK_MS;
+      const dueAt = peer.state === "idle" ? Math.max(calmAt, this.#dueAt(node, peer, total)) : now + TICK_MS;
       if (dueAt <= now) this.#compare(node, peer, total);
       this.wake(dueAt <= now ? config.transferTimeoutMs : dueAt - now);
     }
@@ -232,15 +235,14 @@ export class Copies {
     if (!this.isWhole) return;
     if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
     // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
-    const bytes = recordBytes(set);
-    const isSmall = bytes <= LARGE_BYTES;
+    const isSmall = recordBytes(set) <= LARGE_BYTES;
     const isBusy = this.#env.now < this.#busyUntil || this.#isOverloaded;
     if (isSmall && !isBusy) return this.#sendNews(key, set);
     // The notice leaves at once, because a peer must not believe that it has all of this node's writes.
     for (const [node, peer] of this.#copyHolders(key))
       peer.isNotified ||= this.#env.send(node, { kind: "copy-news", key, set: undefined }, "foreground");
     if (!isSmall) return;
-    this.#batch.add(key, set, bytes, this.#env.now);
+    this.#batch.add(key, set, this.#env.now);
     this.wake(this.#batch.dueAt - this.#env.now);
   }
 
@@ -259,8 +261,12 @@ export class Copies {
   #reviewBatch(): void {
     const [batch, { now }] = [this.#batch, this.#env];
     if (now >= batch.dueAt && this.#isOverloaded) batch.postpone(now);
-    if (now < batch.dueAt) return this.wake(batch.dueAt - now);
-    for (const [key, set] of batch.take()) this.#sendNews(key, set);
+    if (now >= batch.dueAt) {
+      for (const [key, set] of batch.take(now)) this.#sendNews(key, set);
+      // A round would fetch what the next batches are going to bring.
+      if (batch.size > 0) this.#changedAt = now;
+    }
+    this.wake(batch.dueAt - now);
   }
 
   onNews(from: NodeId, { key, set }: CopyNews): void {
