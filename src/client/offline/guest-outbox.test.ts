@@ -105,6 +105,21 @@ test("a retried write takes effect although the same tab has written the key sin
   expect((await counts.get("n")).value?.total).toBe(11);
 });
 
+test.each([false, true])("a refused put can be repeated with its operation id (key exists: %s)", async (exists) => {
+  const { ada, member, cluster, setRole, disconnect, reconnect } = await guestRoom();
+  const once = { operation: "0123456789abcdef".repeat(2) };
+  if (exists) await notes(ada).put("a", "old");
+  await disconnect();
+  await notes(ada).put("a", "mine", once);
+  await setRole(READER);
+  await reconnect();
+  expect(ada.refusedWrites.current).toHaveLength(1);
+  await setRole(WRITER);
+  await notes(ada).put("a", "mine", once);
+  await cluster.pass(1_000);
+  expect(await valuesAt(member)).toEqual(["mine"]);
+});
+
 test.each(["revoked", "expired", "limit"])("a write is kept when it is refused as %s", async (reason) => {
   const { member, cluster, issue, setRole, disconnect, reconnect } = await guestRoom();
   const guest = await cluster.add({ grant: await issue(reason === "expired" ? { expiresMs: 20_000 } : {}) });
